@@ -2,8 +2,6 @@ package promql
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -97,20 +95,6 @@ func CheckRange(start, end time.Time, step time.Duration) error {
 
 // evaluate parses, plans and runs a query. A step of 0 makes it an instant query.
 func (s *Session) evaluate(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
-	for {
-		result, err := s.evaluateOnce(ctx, text, start, end, step)
-		view := s.evaluator.resolver.View
-		moved, ok := errors.AsType[*movedError](err)
-		if !ok || slices.Contains(view.Moved, moved.metric) {
-			return result, explainMoved(err, view.Moved)
-		}
-		view.Moved = append(slices.Clip(view.Moved), moved.metric)
-		s = s.querier().in(view).session
-	}
-}
-
-// evaluateOnce is like evaluate, but may fail with a [movedError].
-func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
 	e := s.evaluator
 	expr, err := s.parse(ctx, text)
 	if err != nil {

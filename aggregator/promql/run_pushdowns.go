@@ -2,7 +2,6 @@ package promql
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -45,17 +44,23 @@ type part struct {
 	outcomeMemory *seriesset.Set
 }
 
-// A movedError means that several nodes may have parts of the same series of a scraped metric.
-type movedError struct{ metric string }
+func (q *querier) newPart(op eval.Operation, first int) *part {
+	return &part{op: op, first: first, memory: q.newSet(), outcomeMemory: q.newSet()}
+}
 
-func (e *movedError) Error() string { return "a series of " + e.metric + " has moved between nodes" }
-
-// explainMoved adds a cause to the error of a query that had to read the samples of moved metrics. It returns nil for nil.
-func explainMoved(err error, moved []string) error {
-	if err == nil || len(moved) == 0 {
-		return err
+func (p *part) newMerger(maxSamples int) *eval.Merger {
+	if p.op.Operator == "" && p.op.Top == 0 {
+		maxSamples = math.MaxInt // The engine applies the limit, and counts no steps without a value.
 	}
-	return fmt.Errorf("%w; nodes could not aggregate %s, because several may have series with the same instance, job, namespace and pod", err, moved[0])
+	m := eval.NewMerger(p.op, maxSamples)
+	m.Charge(p.memory.Reserve)
+	return m
+}
+
+func (p *part) release() {
+	p.groups = nil
+	p.memory.Release()
+	p.outcomeMemory.Release()
 }
 
 // runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not cached.
@@ -78,6 +83,9 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 		return err
 	}
 	for _, p := range uncached {
+		if err := p.mendMoved(ctx, q); err != nil {
+			return err
+		}
 		if err := p.join(); err != nil {
 			return err
 		}
@@ -92,7 +100,7 @@ func (p *pushdown) split(q *querier) {
 	rest.Start += p.cached.length()
 	first := p.cached.steps
 	for _, op := range plan.Split(rest) {
-		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet(), outcomeMemory: q.newSet()})
+		p.parts = append(p.parts, q.newPart(op, first))
 		first += op.Steps()
 	}
 }
@@ -150,21 +158,13 @@ func (q *querier) runBatches(ctx context.Context, batches [][]*part) error {
 func (q *querier) runBatch(ctx context.Context, batch []*part) error {
 	mergers := make([]*eval.Merger, len(batch))
 	for i, p := range batch {
-		limit := q.cfg.MaxSamples
-		if p.op.Operator == "" && p.op.Top == 0 {
-			limit = math.MaxInt // The engine applies the limit, and counts no steps without a value.
-		}
-		mergers[i] = eval.NewMerger(p.op, limit)
-		mergers[i].Charge(p.memory.Reserve)
+		mergers[i] = p.newMerger(q.cfg.MaxSamples)
 	}
 	outcomes, err := q.runSeries(ctx, mergers...)
 	if err != nil {
 		return err
 	}
 	for i, p := range batch {
-		if outcomes[i].Moved {
-			return &movedError{p.op.Matchers.Required(model.NameLabel)}
-		}
 		p.groups = mergers[i].Groups()
 		p.outcome = outcomes[i]
 		if err := p.outcomeMemory.Reserve(p.outcome.Bytes()); err != nil {
@@ -199,8 +199,7 @@ func (p *pushdown) join() error {
 func (p *pushdown) release() {
 	p.memory.Release()
 	for _, part := range p.parts {
-		part.memory.Release()
-		part.outcomeMemory.Release()
+		part.release()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -51,6 +52,11 @@ func (l *List) Validate() error {
 	return nil
 }
 
+// HasRemote reports whether any target is remote. It accepts nil.
+func (l *List) HasRemote() bool {
+	return l != nil && slices.ContainsFunc(l.Targets, func(t *Target) bool { return t.Remote })
+}
+
 // A Pool holds the settings that the targets of one endpoint of a monitor share.
 type Pool struct {
 	// Untrusted is set if the monitor's namespace is not trusted. Its rules are then limited.
@@ -64,6 +70,14 @@ type Pool struct {
 	FollowRedirects bool   `json:"followRedirects,omitempty"`
 	Limits          Limits `json:"limits,omitzero"`
 	TLS             TLS    `json:"tls,omitzero"`
+	// Accept, if not empty, is the value of that header.
+	Accept string `json:"accept,omitempty"`
+	// AssumeOpenMetrics applies to a response whose type is not one of the text formats.
+	AssumeOpenMetrics bool `json:"assumeOpenMetrics,omitempty"`
+	// NoCompression keeps the agent from requesting gzip for a remote target. It never does for others.
+	NoCompression bool `json:"noCompression,omitempty"`
+	// Domain, if not empty, is where the name of a remote target is looked up first if it has no dot.
+	Domain string `json:"domain,omitempty"`
 	// NeedsCredentials is set if the pool has an element in [Update.Credentials].
 	NeedsCredentials bool `json:"needsCredentials,omitempty"`
 }
@@ -97,13 +111,22 @@ type Target struct {
 	Labels   labels.Labels `json:"labels"`
 	Interval time.Duration `json:"interval"`
 	Timeout  time.Duration `json:"timeout"`
-	// Pod has the UID that the kubelet reports, and IP is the pod's address.
+	// Pod has the UID that the kubelet reports, and IP is the pod's address. A target without a pod has only the
+	// namespace of the object that names it.
 	Pod      model.PodRef `json:"pod"`
 	IP       netip.Addr   `json:"ip"`
 	Confined bool         `json:"confined,omitempty"`
 	// Token makes the agent send [Update.Token].
 	Token bool `json:"token,omitempty"`
+	// Remote is set if the target is not on the agent's node. Aggregators may then move it to another agent.
+	Remote bool `json:"remote,omitempty"`
 }
+
+// HasPod reports whether the target belongs to a pod.
+func (t *Target) HasPod() bool { return t.Pod.Name != "" }
+
+// IsAnnotated reports whether the target comes from an annotation, and so has no monitor that users can change.
+func (t *Target) IsAnnotated() bool { return strings.HasPrefix(t.Pool, "annotation/") }
 
 // ID identifies a target while its settings change.
 func (t *Target) ID() string {
@@ -130,6 +153,8 @@ func (t *Target) Validate() error {
 		return fmt.Errorf("the job %q is one of Rollcall's own; choose another", t.Labels.Get(JobLabel))
 	case t.Confined:
 		return t.validateConfined(u)
+	case t.Remote:
+		return checkRemoteHost(u.Hostname())
 	}
 	return nil
 }

@@ -34,6 +34,12 @@ func IsReservedPrefix(metric string) bool {
 	return found && slices.Contains([]string{"container", "kube", "kubelet", "node"}, prefix)
 }
 
+// IsMachineMetric reports whether a name is one of node_exporter's. A target without a pod may supply it, although
+// Rollcall has it for the cluster's nodes.
+func IsMachineMetric(metric string) bool {
+	return strings.HasPrefix(metric, "node_") && !strings.Contains(metric, ":")
+}
+
 // WorkloadOf returns the part of a pod's name that its replicas share, or "" if there is none. One job may have several
 // applications, as that of the annotated pods does.
 func WorkloadOf(pod string) string {

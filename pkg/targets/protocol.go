@@ -41,6 +41,10 @@ type Update struct {
 	Serial uint64 `json:"serial,omitempty"`
 	// Age is the time since an aggregator sent the update, if an agent passes it on.
 	Age time.Duration `json:"age,omitempty"`
+	// Assigns is set by the aggregators that assign remote targets. Those up to ddd9cfb do not.
+	Assigns bool `json:"assigns,omitempty"`
+	// AssignedFor is the time for which all remote targets of the list have been assigned to the node.
+	AssignedFor time.Duration `json:"assignedFor,omitempty"`
 	// Credentials has an element for each pool that needs one. Agents keep them, and the token, only in memory.
 	Credentials map[string]Credentials `json:"credentials,omitempty"`
 	Token       Token                  `json:"token,omitzero"`

@@ -182,6 +182,25 @@ func (r Relabeler) Apply(b *labels.Builder) (keep bool, _ error) {
 	return true, nil
 }
 
+// DropsMetric reports whether the rules drop all series of a metric, whatever their other labels are.
+func (r Relabeler) DropsMetric(name string) bool {
+	if len(name) > maxText { // The work would have no limit.
+		return false
+	}
+	for _, rule := range r.rules {
+		mayRename := rule.TargetLabel == model.NameLabel || strings.Contains(rule.TargetLabel, "$") || rule.Action == relabel.LabelMap
+		if mayRename {
+			return false
+		}
+		filters := rule.Action == relabel.Keep || rule.Action == relabel.Drop
+		readsName := len(rule.SourceLabels) == 1 && rule.SourceLabels[0] == model.NameLabel
+		if filters && readsName && rule.Regex.MatchString(name) == (rule.Action == relabel.Drop) {
+			return true
+		}
+	}
+	return false
+}
+
 // inputBytes returns the length of the text to which the rule applies its pattern. Of the names of labels, only those
 // with its prefix count.
 func (r compiledRule) inputBytes(b *labels.Builder) (n int) {

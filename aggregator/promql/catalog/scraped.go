@@ -49,7 +49,17 @@ func MayBeScraped(ms model.Matchers) bool {
 		return found || name == ""
 	}
 	isOwnJob := func(job string) bool { return targets.IsReservedJob(job, false) }
+	if SelectsMachines(ms) {
+		return true
+	}
 	return !requiresOneOf(ms, model.NameLabel, isReserved) && !requiresOneOf(ms, targets.JobLabel, isOwnJob)
+}
+
+// SelectsMachines reports whether matchers select a metric of node_exporter in jobs other than Rollcall's own. Other
+// selectors of those metrics skip the scraped series, so that nodes can still aggregate them.
+func SelectsMachines(ms model.Matchers) bool {
+	isOtherJob := func(job string) bool { return job != "" && !targets.IsReservedJob(job, false) }
+	return requiresOneOf(ms, model.NameLabel, targets.IsMachineMetric) && requiresOneOf(ms, targets.JobLabel, isOtherJob)
 }
 
 // requiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.

@@ -67,7 +67,7 @@ func (p *planner) selectionFor(m selector.Selector) (op eval.Operation, ok bool)
 	if m.Scraped {
 		op.Scraped, op.Matchers, op.Optional = true, m.Matchers, p.Resolver.View.Optional
 		name := m.Matchers.Required(model.NameLabel)
-		return op, m.Count() == 1 && name != "" && !slices.Contains(p.Resolver.View.Moved, name)
+		return op, m.Count() == 1 && name != ""
 	}
 	if m.Count() == 1 && len(m.Collected) == 1 {
 		op.Matchers = catalog.WithNames(m.Matchers, m.Collected...)

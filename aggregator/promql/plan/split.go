@@ -15,16 +15,22 @@ const (
 )
 
 // Split divides the steps of an aggregate among operations that nodes accept. They are in the order of time.
-func Split(op eval.Operation) (parts []eval.Operation) {
+func Split(op eval.Operation) []eval.Operation {
 	steps := op.Steps()
 	if steps <= partSteps || steps <= aggregate.MaxSteps && !query.IsLong(op.Period()) {
 		return []eval.Operation{op}
 	}
+	return Divide(op, partSteps)
+}
+
+// Divide is like [Split], with a given number of steps in each part but the last.
+func Divide(op eval.Operation, length int) (parts []eval.Operation) {
+	steps := op.Steps()
 	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
-	for first := 0; first < steps; first += partSteps {
+	for first := 0; first < steps; first += length {
 		part := op
 		part.Start = at.At(first)
-		part.End = at.At(min(first+partSteps, steps) - 1)
+		part.End = at.At(min(first+length, steps) - 1)
 		parts = append(parts, part)
 	}
 	return parts

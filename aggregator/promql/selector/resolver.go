@@ -39,8 +39,6 @@ type View struct {
 	Approximations bool
 	// Raw keeps nodes from aggregating collected series.
 	Raw bool
-	// Moved lists the scraped metrics that nodes must not aggregate, because several have parts of the same series.
-	Moved []string
 	// Optional omits a source that was off without a warning.
 	Optional bool
 	// Nodes, if not nil, is added to every selector.

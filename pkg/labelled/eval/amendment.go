@@ -20,6 +20,8 @@ type amendment struct {
 	ends map[uint64][]int64
 	// catchUps has, by the hash of a series, the samples that a rate replaces.
 	catchUps map[uint64][]catchUp
+	// moves has, by the hash of a series, the times until another node has continued it. It does not end with its node then.
+	moves map[uint64][]span
 }
 
 // zeros has, for the series up of some targets, the time in which it is 0.
@@ -61,7 +63,9 @@ func (a *amendment) align(series labels.Labels, points []aggregate.Point, start,
 // end adds the stale markers of a series up to a time, in Unix milliseconds.
 func (a *amendment) end(series labels.Labels, points []aggregate.Point, last int64) []aggregate.Point {
 	for _, down := range a.down {
-		points = withEnd(points, down.From*1000, last)
+		if t := down.From * 1000; !a.isMoving(series, t) {
+			points = withEnd(points, t, last)
+		}
 	}
 	if len(a.ends) > 0 {
 		for _, t := range a.ends[series.Hash()] {
@@ -69,6 +73,10 @@ func (a *amendment) end(series labels.Labels, points []aggregate.Point, last int
 		}
 	}
 	return points
+}
+
+func (a *amendment) isMoving(series labels.Labels, t int64) bool {
+	return len(a.moves) > 0 && slices.ContainsFunc(a.moves[series.Hash()], func(s span) bool { return s.from < t && t <= s.to })
 }
 
 // withEnd inserts a stale marker at t, unless t is after last or the series has no value just before t.

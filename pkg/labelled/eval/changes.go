@@ -18,6 +18,8 @@ type TargetChange struct {
 	At       int64         `json:"at"`
 	Removed  bool          `json:"removed,omitempty"`
 	Interval time.Duration `json:"interval"`
+	// Moved is set if a removed target was assigned to another node.
+	Moved bool `json:"moved,omitempty"`
 }
 
 // targetChanges are those of one instance, in order. The times of its methods are in Unix milliseconds.
@@ -31,11 +33,31 @@ func changesByInstance(all []TargetChange) map[targets.Instance]targetChanges {
 	return found
 }
 
-// firstRemoval returns the first removal after one time and before another.
+// firstRemoval returns the first removal after one time and before another. It ignores moves.
 func (all targetChanges) firstRemoval(after, before int64) (at int64, found bool) {
 	for _, c := range all {
-		if t := c.At * 1000; c.Removed && after < t && t < before {
+		if t := c.At * 1000; c.Removed && !c.Moved && after < t && t < before {
 			return t, true
+		}
+	}
+	return 0, false
+}
+
+// takeover returns when another node has first scraped a target after its sample at the time last. It considers the moves
+// before the time until.
+func (all targetChanges) takeover(last, until int64) (at int64, found bool) {
+	for i, c := range all {
+		moved := c.At * 1000
+		// An agent that is cut off keeps scraping. The addition that follows a much earlier move may have no record.
+		if !c.Moved || moved < last-targets.ConfirmEvery.Milliseconds() || moved >= until {
+			continue
+		}
+		interval := max(c.Interval, targets.MinInterval).Milliseconds()
+		delivered := max(last, moved+targets.DeliveredWithin.Milliseconds())
+		at = last + ((delivered-last)/interval+1)*interval
+		isBack := func(later TargetChange) bool { return !later.Removed && later.At*1000 < at }
+		if !slices.ContainsFunc(all[i+1:], isBack) {
+			return at, true
 		}
 	}
 	return 0, false

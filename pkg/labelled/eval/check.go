@@ -34,9 +34,10 @@ type check struct {
 
 	misses []Miss
 	index  map[missKey]int
-	// ends and catchUps are those of the operation's amendment.
+	// ends, catchUps and moves are those of the operation's amendment.
 	ends     map[uint64][]int64
 	catchUps map[uint64][]catchUp
+	moves    map[uint64][]span
 }
 
 type missKey struct {

@@ -111,7 +111,14 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	latest := resumed + resumeWithin.Milliseconds()
 	down := c.down.Within(period.Period{From: before.T/1000 + 1, To: min(after.T, resumed)/1000 + 1})
 	removed, wasRemoved := c.ofTarget.firstRemoval(before.T, min(after.T, latest+c.interval))
+	takeover, wasMoved := c.ofTarget.takeover(before.T, min(after.T, latest+c.interval))
 	switch {
+	case wasMoved && takeover < after.T && (!wasRemoved || takeover < removed):
+		l.until = takeover
+		l.bridged = true
+		c.miss.add(c.Operation, l)
+		c.handOver(before.T, takeover)
+		return false
 	case wasRemoved && (len(down) == 0 || removed < down[0].From*1000):
 		l.until = removed
 		l.died = len(down) > 0 && l.until-l.due <= labelled.ScrapeSlot.Milliseconds()
@@ -136,6 +143,16 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	l.until = certain
 	c.miss.add(c.Operation, l)
 	return false
+}
+
+// handOver keeps the series open from its last sample until another node has stored the scrape of the time takeover.
+func (c *seriesCheck) handOver(last, takeover int64) {
+	stored := takeover + min(c.interval, targets.MaxTimeout.Milliseconds())
+	hash := c.series.Labels.Hash()
+	c.moves[hash] = append(c.moves[hash], span{from: last, to: stored})
+	if stored < time.Now().UnixMilli() {
+		c.endAt(takeover)
+	}
 }
 
 // endAt lets the operation read a stale marker at t.

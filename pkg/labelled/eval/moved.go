@@ -2,6 +2,7 @@ package eval
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 
@@ -12,14 +13,52 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
-// A scraped series moves with its pod if its labels stay the same, as when a monitor sets instance to the name of
-// a StatefulSet's pod. Several nodes then have parts of it.
+// A scraped series moves with a remote target. It also moves with its pod if its labels stay the same, as when a monitor
+// sets instance to the name of a StatefulSet's pod. Several nodes then have parts of it.
 
-// needsWholeSeries reports whether an aggregate is wrong if two nodes each compute a part of a series. A sum of rates is
-// not: a pod's counters begin anew when it moves.
-func (o *Operation) needsWholeSeries() bool {
-	sumsRates := o.Operator == aggregate.Sum && (o.Function == "rate" || o.Function == "increase") && o.Compare.Op == ""
-	return o.Scraped && o.Kind == Aggregate && !sumsRates
+// needsWholeSeries reports whether the result is wrong if two nodes each compute a part of a series.
+func (o *Operation) needsWholeSeries() bool { return o.Scraped && o.Kind == Aggregate }
+
+// A Shard is one of Count parts of the series, by a hash of their labels. The zero Shard has all series.
+type Shard struct {
+	Index uint64 `json:"index"`
+	Count uint64 `json:"count"`
+}
+
+// Has reports whether a series is in the shard.
+func (s Shard) Has(series labels.Labels) bool {
+	return s.Count <= 1 || labels.StableHash(series)%s.Count == s.Index
+}
+
+// Samples returns the [Select] of the points from which [Merger.AddWhole] computes an aggregate of scraped series.
+func (o *Operation) Samples() Operation {
+	start, end := o.bounds()
+	return Operation{
+		Kind: Select, Scraped: true, Matchers: o.Matchers, Start: start, End: end, Optional: o.Optional,
+		Window: o.Window, Lookback: o.Lookback, DefaultLookback: o.DefaultLookback, Step: o.Step, Function: o.Function,
+	}
+}
+
+// AddWhole computes the merger's aggregate of some series, and adds it. No other call may have a part of these series.
+func (m *Merger) AddWhole(ctx context.Context, all []labelled.Series) error {
+	o := m.operation
+	o.Scope = Scope{AllNamespaces: true, Nodes: true} // The series were selected within the scope.
+	o.Top = 0
+	o.Having = aggregate.Comparison{}
+	var record []byte
+	a := newAggregation(&o, func(part *Group) error {
+		record = appendGroup(record[:0], &m.operation, part)
+		return m.Add(record)
+	})
+	for i := range all {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := a.addSeries(&all[i]); err != nil {
+			return err
+		}
+	}
+	return a.flush()
 }
 
 // MaxOrigins limits the origins that a node reports for an operation, so that its report fits in a frame. A node that
@@ -66,12 +105,14 @@ func joinMoved(all []labelled.Series) []labelled.Series {
 	return joined
 }
 
+// A partPoint is a point of the part with an index.
+type partPoint struct {
+	aggregate.Point
+	part int
+}
+
 // joinPoints returns the points of all parts in order. It omits a stale marker while another part goes on.
 func joinPoints(parts []labelled.Series) []aggregate.Point {
-	type partPoint struct {
-		aggregate.Point
-		part int
-	}
 	var all []partPoint
 	for i := range parts {
 		for _, p := range parts[i].Points {
@@ -79,21 +120,32 @@ func joinPoints(parts []labelled.Series) []aggregate.Point {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b partPoint) int { return cmp.Compare(a.T, b.T) })
-	var points []aggregate.Point
+	points := make([]aggregate.Point, 0, len(all))
+	var last partPoint
 	// These are the times of the latest value of each part, and of any.
-	latestOf, latest := make([]int64, len(parts)), int64(0)
+	latestOf := make([]int64, len(parts))
+	var latest int64
 	for _, p := range all {
 		if !p.IsStale() {
-			latestOf[p.part], latest = p.T, p.T
+			latestOf[p.part] = p.T
+			latest = p.T
 		}
-		last := len(points) - 1
+		isSameScrape := len(points) > 0 && (p.T == last.T || p.part != last.part && p.T-last.T < jitterMillis)
 		switch {
-		case p.IsStale() && latestOf[p.part] < latest:
-		case last < 0 || p.T > points[last].T:
+		case p.IsStale() && latest-latestOf[p.part] >= jitterMillis:
+		case !isSameScrape:
+			last = p
 			points = append(points, p.Point)
-		case points[last].IsStale():
-			points[last] = p.Point
+		case p.replaces(last):
+			last = p
+			points[len(points)-1] = p.Point
 		}
 	}
 	return points
+}
+
+// replaces reports whether a point is preferred to another agent's of the same scrape. An agent that is cut off keeps its
+// remote targets, and stores an up of 0 for them.
+func (p partPoint) replaces(other partPoint) bool {
+	return !p.IsStale() && (other.IsStale() || p.V > other.V)
 }

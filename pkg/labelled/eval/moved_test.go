@@ -2,6 +2,7 @@ package eval
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -14,6 +15,7 @@ func TestJoinPoints(t *testing.T) {
 	// A negative time is that of a stale marker.
 	part := func(times ...int64) (s labelled.Series) {
 		for _, at := range times {
+			at *= 1000
 			p := aggregate.Point{T: at, V: 1}
 			if at < 0 {
 				p = aggregate.Stale(-at)
@@ -45,5 +47,13 @@ func TestOriginsAreLimited(t *testing.T) {
 	}
 	if got := len(origins.sorted()); got != MaxOrigins {
 		t.Errorf("got %d origins, want %d", got, MaxOrigins)
+	}
+}
+
+func TestAgentThatIsCutOffDoesNotChangeASeries(t *testing.T) {
+	current := []aggregate.Point{{T: 30_080, V: 1}, {T: 60_000, V: 1}, {T: 90_000, V: 1}}
+	cutOff := []aggregate.Point{{T: 30_000}, {T: 60_070}, aggregate.Stale(90_000)}
+	if got := joinPoints([]labelled.Series{{Points: cutOff}, {Points: current}}); !slices.Equal(got, current) {
+		t.Errorf("got %v, want %v", got, current)
 	}
 }

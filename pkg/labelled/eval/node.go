@@ -147,7 +147,7 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	c := check{
 		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.checkedPeriod()), down: report.Scrapes.Down,
 		changes: changesByInstance(r.Outage.Changes),
-		index:   map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
+		index:   map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{}, moves: map[uint64][]span{},
 	}
 	if err := c.run(ctx, new(report.collection(labelled.Scrape))); err != nil {
 		return err
@@ -155,7 +155,7 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	if len(c.misses) > 0 {
 		report.Scrapes.Misses[operation] = c.misses
 	}
-	n.amendment = amendment{down: c.down, targets: r.Outage.Targets, ends: c.ends, catchUps: c.catchUps}
+	n.amendment = amendment{down: c.down, targets: r.Outage.Targets, ends: c.ends, catchUps: c.catchUps, moves: c.moves}
 	return nil
 }
 
@@ -322,6 +322,9 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 	var buffer []aggregate.Point
 	start, end := o.bounds()
 	return n.read(ctx, o, ended, func(s *labelled.Series) error {
+		if !o.Shard.Has(s.Labels) {
+			return nil
+		}
 		if o.Scraped { // The aggregator holds the points, once it has those of all nodes.
 			s.Points = withPrevious(s.Points, start)
 		} else {

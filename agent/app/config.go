@@ -187,6 +187,9 @@ func (c *Config) complete(version string) {
 	c.Enrol.CAFile = c.Identity.CA
 	c.Roster.Name, c.Roster.Role, c.Roster.Version = c.Node, identity.Agent, version
 	c.Roster.Capabilities = holder.Capabilities
+	if c.Scrape.Enabled {
+		c.Roster.Capabilities |= roster.CanScrapeRemote
+	}
 	if _, port, err := net.SplitHostPort(c.PeerListen); err == nil {
 		n, _ := strconv.ParseUint(port, 10, 16)
 		c.Roster.PeerPort = uint16(n)

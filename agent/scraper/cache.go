@@ -43,6 +43,8 @@ type cache struct {
 	pruned []labels.Labels
 	// metricsChanged is set whenever a metric is added or removed.
 	metricsChanged bool
+	// hasRenamed is set if a line has had that verdict with the current settings.
+	hasRenamed bool
 }
 
 // A line is the result of relabelling the text before a sample's value.
@@ -138,6 +140,7 @@ func (c *cache) addSpare(bytes int) {
 
 // forgetLines makes the next scrape relabel all lines.
 func (c *cache) forgetLines() {
+	c.hasRenamed = false
 	c.lines.ForgetFunc(func(line) bool { return true }, c.releaseLine)
 }
 

@@ -59,6 +59,8 @@ func (s *Scraper) findMissed(ctx context.Context, loops []*loop, start time.Time
 	}
 	scraped := s.recall(ctx, since.Add(-labelled.ScrapedLifetime), start)
 	pods := s.runningPods()
+	u, _ := s.current()
+	assigned := time.Now().Add(-u.Age - u.AssignedFor)
 	for _, l := range loops {
 		t := l.settings.Load().target
 		due := l.lastScheduled(start)
@@ -66,6 +68,9 @@ func (s *Scraper) findMissed(ctx context.Context, loops []*loop, start time.Time
 		pod, isRunning := pods[t.Pod.UID]
 		wasRunning := pods == nil || isRunning && !pod.startedSince(due)
 		existed := wasScraped || fromDisk || wasRunning
+		if t.Remote { // Another agent may have made that scrape.
+			existed = !fromDisk && assigned.Before(due) || due.Sub(last) <= t.Interval
+		}
 		if existed && last.Before(due) {
 			signal(l.missed)
 		}

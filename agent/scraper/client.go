@@ -1,6 +1,7 @@
 package scraper
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,7 +12,9 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -40,7 +43,7 @@ func newClient(s *settings, dial dialFunc) (*http.Client, error) {
 	}
 	transport := &http.Transport{
 		DialContext: dial, TLSClientConfig: config, MaxResponseHeaderBytes: maxHeader,
-		DisableCompression: true, // The response does not leave the node.
+		DisableCompression: true, // See decompress.
 	}
 	follow := s.pool.FollowRedirects
 	return &http.Client{Transport: transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
@@ -78,13 +81,22 @@ func tlsConfig(t targets.TLS, c targets.Credentials) (*tls.Config, error) {
 	return config, nil
 }
 
-// fetch requests a target, and calls read with its body.
-func fetch(ctx context.Context, client *http.Client, s *settings, authorization string, read func(body io.Reader, openMetrics bool) error) error {
+// A response is that of a target, with the status 200.
+type response struct {
+	body                    io.Reader
+	openMetrics, compressed bool
+}
+
+// fetch requests a target, and calls read with its response.
+func fetch(ctx context.Context, client *http.Client, s *settings, authorization string, read func(response) error) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.target.URL, nil)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Accept", accept)
+	req.Header.Set("Accept", cmp.Or(s.pool.Accept, accept))
+	if s.target.Remote && !s.pool.NoCompression { // Other responses do not leave the node.
+		req.Header.Set("Accept-Encoding", "gzip")
+	}
 	req.Header.Set("User-Agent", "rollcall-agent")
 	req.Header.Set("X-Prometheus-Scrape-Timeout-Seconds", strconv.FormatFloat(s.target.Timeout.Seconds(), 'f', -1, 64))
 	if authorization != "" {
@@ -101,24 +113,18 @@ func fetch(ctx context.Context, client *http.Client, s *settings, authorization 
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("the target returned the HTTP status %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
-	mediaType, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")) // Any other is read as text.
-	if mediaType == "text/html" || mediaType == "application/json" {
-		read = blameType(read, mediaType)
-	}
-	if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
+	encoding := strings.ToLower(resp.Header.Get("Content-Encoding"))
+	if !slices.Contains([]string{"", "identity", "gzip"}, encoding) {
 		return fmt.Errorf("the response has the encoding %.32q, which was not requested", encoding)
 	}
-	return read(limited(resp.Body, s), mediaType == "application/openmetrics-text")
-}
-
-// blameType adds a hint to the errors of read. Some servers return metrics with any type, so it is no error by itself.
-func blameType(read func(io.Reader, bool) error, mediaType string) func(io.Reader, bool) error {
-	return func(body io.Reader, openMetrics bool) error {
-		if err := read(body, openMetrics); err != nil {
-			return fmt.Errorf("the target returned %s; check the path and the port: %w", mediaType, err)
-		}
-		return nil
+	mediaType, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")) // An invalid one counts as unknown.
+	openMetrics := mediaType == "application/openmetrics-text" || mediaType != "text/plain" && s.pool.AssumeOpenMetrics
+	err = read(response{body: limitBody(resp.Body, &s.labeler), openMetrics: openMetrics, compressed: encoding == "gzip"})
+	// Some servers return metrics with any type, so it is no error by itself.
+	if err != nil && (mediaType == "text/html" || mediaType == "application/json") {
+		return fmt.Errorf("the target returned %s; check the path and the port: %w", mediaType, err)
 	}
+	return err
 }
 
 // A limitedBody fails beyond some bytes.
@@ -127,12 +133,14 @@ type limitedBody struct {
 	read, limit int64
 	// byMonitor is set if the limit is the monitor's.
 	byMonitor bool
+	remedy    string
 }
 
-func limited(in io.Reader, s *settings) io.Reader {
-	b := &limitedBody{in: in, limit: maxBody}
+func limitBody(in io.Reader, s *labeler) io.Reader {
+	b := &limitedBody{in: in, limit: maxBody, remedy: "let the target return fewer lines"}
 	if s.target.Confined {
 		b.limit = maxConfinedBody
+		b.remedy += ", or see alerts.trustedNamespaces"
 	}
 	if own := s.pool.Limits.BodyBytes; own > 0 && own <= b.limit {
 		b.limit = own
@@ -151,5 +159,5 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 	case b.byMonitor:
 		return 0, overMonitorLimit(format, b.limit)
 	}
-	return 0, overLimit(whyResponse, format, b.limit)
+	return 0, overLimit(whyResponse, format+"; %s", b.limit, b.remedy)
 }

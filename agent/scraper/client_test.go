@@ -1,6 +1,7 @@
 package scraper
 
 import (
+	"compress/gzip"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -8,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -168,5 +170,38 @@ func TestTLSAndCredentials(t *testing.T) {
 		if n.lastBatch() != nil || !errors.Is(n.incomplete(), errNoCredentials) {
 			t.Errorf("the batch has %v, and the debug page %v", n.lastBatch(), n.incomplete())
 		}
+	})
+}
+
+func TestCompressedResponse(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "")
+		web.handles(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Encoding", "gzip")
+			body := gzip.NewWriter(w)
+			fmt.Fprintf(body, "# %s\nrequested %d\n", strings.Repeat("x", 5000), len(r.Header.Values("Accept-Encoding")))
+			_ = body.Close()
+		})
+		n.want(n.scrape(), map[string]string{`requested{job="web"}`: "0"})
+		web.Remote = true
+		n.want(n.scrape(), map[string]string{`requested{job="web"}`: "1"})
+		web.pool.Limits.BodyBytes = 1000
+		n.scrape()
+		n.wantStatus(web, targets.HealthDown, "exceeds 1000 bytes")
+	})
+}
+
+func TestFormatsOfTheMonitorApply(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "")
+		web.pool.Accept = "chosen"
+		web.handles(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/octet-stream")
+			fmt.Fprintf(w, "%s_total 1 # {trace=\"a\"} 1\n# EOF\n", r.Header.Get("Accept"))
+		})
+		n.scrape()
+		n.wantStatus(web, targets.HealthDown, "text format")
+		web.pool.AssumeOpenMetrics = true
+		n.want(n.scrape(), map[string]string{`chosen_total{job="web"}`: "1"})
 	})
 }

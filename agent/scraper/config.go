@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -33,6 +34,8 @@ type Config struct {
 	MaxNamespaceSeries int
 	// Dial connects to a target. Nil means TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Lookup returns the addresses of a remote target. Nil means the system's resolver.
+	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
 // AddFlags adds the flags of scraping.

@@ -29,14 +29,18 @@
 //
 //	loop.go       the schedule of one target
 //	catchup.go    the scrapes outside that schedule
+//	retire.go     the end of a remote target, which another agent may continue
 //	scrape.go     the steps of one scrape
 //	client.go     the request
+//	dial.go       the connection to a remote target
+//	gzip.go       a compressed response
 //	reading.go    the samples of the response
 //	labels.go     the labels of a series
 //	cache.go      the series of a target, from one scrape to the next
 //	result.go     what a scrape stores
 //	orphans.go    the series whose loop has gone
 //	catalog.go    the metrics that a target reports
+//	twice.go      the targets that collect the same metrics
 //
 //	budget.go     the limits of the node and of each namespace
 //	usage.go      what these limits measure

@@ -52,10 +52,16 @@ func writeJSON[T any](w http.ResponseWriter, v T) {
 // Statuses returns the status of each target, sorted by ID.
 func (s *Scraper) Statuses() []targets.Status {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := make([]targets.Status, 0, len(s.loops))
-	for _, id := range slices.Sorted(maps.Keys(s.loops)) {
-		all = append(all, *s.loops[id].status.Load())
+	loops := slices.Collect(maps.Values(s.loops))
+	s.mu.Unlock()
+	loops = slices.DeleteFunc(loops, func(l *loop) bool { return l.retired.Load() != nil })
+	slices.SortFunc(loops, func(a, b *loop) int { return cmp.Compare(a.id, b.id) })
+	all := make([]targets.Status, len(loops))
+	for i, l := range loops {
+		all[i] = *l.status.Load()
+		if twin := slices.IndexFunc(loops, l.repeats); twin >= 0 {
+			all[i].Notes = append(slices.Clip(all[i].Notes), l.noteOnRepeating(loops[twin]))
+		}
 	}
 	return all
 }

@@ -44,6 +44,9 @@ func (s *Scraper) openSeries() (all []targets.OpenSeries) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, l := range s.loops {
+		if l.retired.Load() != nil {
+			continue // The next agent would end them before another has continued them.
+		}
 		t := l.settings.Load().target
 		all = append(all, targets.OpenSeries{ID: id, URL: t.URL, Labels: t.Labels, Series: l.open.all()})
 	}

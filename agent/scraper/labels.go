@@ -27,6 +27,8 @@ type verdict int
 
 const (
 	kept verdict = iota
+	// renamed is like kept, for a series that has lost another namespace than its pod's.
+	renamed
 	// dropped is the result of a rule of the monitor.
 	dropped
 	// refused means that the series has a name or a job of Rollcall's own.
@@ -36,6 +38,9 @@ const (
 // label returns the labels of a series that the target has exposed. An error fails the scrape. It overwrites b.
 func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels, verdict, error) {
 	if exposed.Len() > targets.MaxLabels { // The time of relabelling grows with their square.
+		if l.relabeler.DropsMetric(exposed.Get(model.NameLabel)) {
+			return exposed, dropped, nil
+		}
 		return exposed, dropped, l.tooManyLabels(exposed)
 	}
 	if name, twice := exposed.HasDuplicateLabelNames(); twice {
@@ -50,14 +55,15 @@ func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels
 	if !keep {
 		return exposed, dropped, nil
 	}
+	result := kept
 	if l.target.Confined {
-		forceNamespace(b, l.target.Pod.Namespace)
+		result = forceNamespace(b, l.target.Pod.Namespace)
 	}
 	series := b.Labels().Copy() // The builder's result also has the memory of the labels that were dropped.
 	if l.isReserved(series) {
 		return series, refused, nil
 	}
-	return series, kept, l.check(series)
+	return series, result, l.check(series)
 }
 
 // addTargetLabels adds the target's labels. Unless the pool honours the exposed ones, those with the same names get the
@@ -89,16 +95,22 @@ func export(b *labels.Builder, l labels.Label) {
 }
 
 // forceNamespace sets the label namespace. It exports another value, so that series stay distinct.
-func forceNamespace(b *labels.Builder, namespace string) {
-	if other := b.Get(model.NamespaceLabel); other != "" && other != namespace {
-		export(b, labels.Label{Name: model.NamespaceLabel, Value: other})
-	}
+func forceNamespace(b *labels.Builder, namespace string) verdict {
+	other := b.Get(model.NamespaceLabel)
 	b.Set(model.NamespaceLabel, namespace)
+	if other == "" || other == namespace {
+		return kept
+	}
+	export(b, labels.Label{Name: model.NamespaceLabel, Value: other})
+	return renamed
 }
 
 func (l *labeler) isReserved(series labels.Labels) bool {
 	name := prommodel.EscapeName(series.Get(model.NameLabel), prommodel.UnderscoreEscaping) // as in federation
 	_, listed := slices.BinarySearch(l.reserved, name)
+	if l.target.Remote && !l.target.HasPod() && targets.IsMachineMetric(name) {
+		listed = false
+	}
 	confined := l.target.Confined
 	mimics := targets.IsReservedPrefix(name) || targets.IsScrapeMetric(name)
 	// A forged marker would make the results of other tenants incomplete.

@@ -82,3 +82,26 @@ func TestSamplesThatAreNotStoredAreNoted(t *testing.T) {
 		}
 	})
 }
+
+func TestReplacedNamespaceIsNoted(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		certs := n.add("certs", "certs", "expiry{namespace=\"shop\"} 1\n")
+		certs.pool.HonorLabels = true
+		n.scrapes(2)
+		n.wantNote(certs, "alerts.trustedNamespaces")
+		certs.pool.HonorLabels = false // Prometheus exports it too.
+		n.scrape()
+		n.wantNote(certs, "")
+	})
+}
+
+func TestLongLineOfADroppedMetricIsIgnored(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "statement{text=\""+strings.Repeat("x", 3*maxLine)+"\"} 1\na 2\n")
+		web.pool.MetricRelabelings = []targets.Rule{{Action: "drop", SourceLabels: []string{"__name__"}, Regex: "other"}}
+		n.scrape()
+		n.wantStatus(web, targets.HealthDown, "drop the metric by its name")
+		web.pool.MetricRelabelings = []targets.Rule{{Action: "keep", SourceLabels: []string{"__name__"}, Regex: "a"}}
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: "2", `scrape_samples_scraped{job="web"}`: "2"})
+	})
+}

@@ -155,7 +155,7 @@ func TestHarmfulTargetsFailAlone(t *testing.T) {
 		"binary":        {text("a 1\n\x00\x01\x02b 2\n"), "text format"},
 		"a web page":    {text("<html><body>"), "returned text/html"},
 		"many labels":   {text(`a{` + strings.Repeat(`b="",`, 200) + `} 1`), "more than 128 labels"},
-		"compressed":    {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Encoding", "gzip") }, "which was not requested"},
+		"compressed":    {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Encoding", "br") }, "which was not requested"},
 		"not found":     {http.NotFound, "404 Not Found"},
 	} {
 		t.Run(name, func(t *testing.T) {

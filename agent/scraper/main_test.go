@@ -326,3 +326,12 @@ func manySeries(metric string, first, count int) string {
 	}
 	return text.String()
 }
+
+// wantNote checks that a pod is up, and a part of its notes.
+func (n *node) wantNote(p *pod, part string) {
+	n.t.Helper()
+	n.wantStatus(p, targets.HealthUp, "")
+	if got := strings.Join(n.status(p).Notes, "; "); !strings.Contains(got, part) || part == "" && got != "" {
+		n.t.Errorf("%s has the notes %q, want %q", p.Pod.Name, got, part)
+	}
+}

@@ -127,9 +127,13 @@ func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, 
 			heir = l
 		}
 	}
-	if heir != nil && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
+	if heir != nil && !removed.Remote && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
 		heir.open.adopt(markers)
 		return
 	}
-	s.storeMarkers(markers, time.Now())
+	at := time.Now()
+	if removed.Remote { // Its markers have the end of its retirement.
+		at = storableTime(time.Time{}, at)
+	}
+	s.storeMarkers(markers, at)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
@@ -97,12 +97,28 @@ func (r *reading) close() {
 }
 
 // read takes the samples of a response.
-func (r *reading) read(body io.Reader, openMetrics bool, buffers *textformat.Buffers) error {
-	err := r.cache.lines.Read(textformat.Response{Body: body, OpenMetrics: openMetrics, Pace: r.parsePaced}, buffers, r)
+func (r *reading) read(from response, buffers *textformat.Buffers) error {
+	if from.compressed {
+		content, err := decompress(from.body, func(spent time.Duration) error { return r.pacer.pace(r.ctx, spent) })
+		if err != nil {
+			return err
+		}
+		from.body = limitBody(content, r.labeler)
+	}
+	text := textformat.Response{Body: from.body, OpenMetrics: from.openMetrics, Ignores: r.ignores, Pace: r.parsePaced}
+	err := r.cache.lines.Read(text, buffers, r)
 	if errors.Is(err, textformat.ErrLongLine) {
-		return overLimit(whyLine, "%v", err)
+		return overLimit(whyLine, "%v; shorten its labels, or drop the metric by its name with metricRelabelings", err)
 	}
 	return err
+}
+
+// ignores counts a line that is too long to parse, and reports whether the monitor drops it.
+func (r *reading) ignores(metric string) bool {
+	r.scraped++
+	r.paced = time.Now()
+	drops := r.labeler.relabeler.DropsMetric(metric)
+	return r.pace() == nil && drops
 }
 
 // parsePaced accounts for the time of parse, also if that fails.
@@ -196,7 +212,8 @@ func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 	case refused: // It is not cached, so that each scrape reports it.
 		r.refuse(final.Get(model.NameLabel))
 		return nil, nil
-	case kept:
+	case kept, renamed:
+		r.cache.hasRenamed = r.cache.hasRenamed || result == renamed
 		s = r.cachedSeries(final, name, &l.Family)
 		if s == nil {
 			r.beginSurvey()
@@ -239,7 +256,11 @@ func (r *reading) refuse(name string) {
 func (r *reading) checkTimestamps() error {
 	now := time.Now().UnixMilli()
 	if r.oldest < now-labelled.MaxSkew*1000 || r.newest > now+labelled.MaxSkew*1000 {
-		return overLimit(whyTimestamp, "a sample has a timestamp that is more than %d s from the node's time; set honorTimestamps to false", labelled.MaxSkew)
+		remedy := "set honorTimestamps to false"
+		if r.labeler.target.IsAnnotated() {
+			remedy = "replace the annotation with a PodMonitor, and " + remedy
+		}
+		return overLimit(whyTimestamp, "a sample has a timestamp that is more than %d s from the node's time; %s", labelled.MaxSkew, remedy)
 	}
 	return nil
 }
@@ -265,10 +286,16 @@ func (r *reading) metrics() metricSet {
 // hasAllNames reports whether [reading.metrics] returns all that the target serves.
 func (r *reading) hasAllNames() bool { return r.complete && (r.survey == nil || !r.survey.partial) }
 
-// notes describes the samples that a successful scrape has not stored.
+// notes describes the samples that a successful scrape has not stored as Prometheus would.
 func (r *reading) notes() (all []string) {
 	if r.refused > 0 {
 		all = append(all, fmt.Sprintf("refused %s with a name or a job of Rollcall's own, such as %s", obs.Count(r.refused, "sample"), strings.Join(r.refusedNames, ", ")))
+	}
+	if r.cache.hasRenamed {
+		all = append(all, "the label namespace of some series was renamed to exported_namespace; to keep it, add the namespaces of the pod and its monitor to alerts.trustedNamespaces")
+	}
+	if t := r.labeler.target; !t.HasPod() && r.cache.metrics["node_cpu_seconds_total"] != nil {
+		all = append(all, fmt.Sprintf("a selector of node_exporter's metrics reads only the cluster's nodes, unless it has job=%q", t.Labels.Get(targets.JobLabel)))
 	}
 	if r.repeated > 0 {
 		all = append(all, fmt.Sprintf("ignored %s with the labels of an earlier one", obs.Count(r.repeated, "sample")))

@@ -13,7 +13,7 @@ const (
 	whyResponse      = "the target's response was too large; return fewer lines"
 	whyLine          = "a line of the target's response was too long; shorten its labels"
 	whyLabels        = "a series of the target had too many or too long labels; drop them with metricRelabelings"
-	whyTimestamp     = "a timestamp of the target was too far from the node's time; set honorTimestamps to false"
+	whyTimestamp     = "a timestamp of the target was too far from the node's time; scrape it with a monitor, and set honorTimestamps to false"
 	whyCredentials   = "the agent lacked the target's credentials or token; check that an aggregator runs and may read them"
 	whySkipped       = "the agent rejected the target's settings; kubectl rollcall targets shows why"
 	whyLate          = "the target reached its agent late; check that an aggregator runs and can reach the agent"

@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-var errUnserved = errors.New("the pod's namespace is not among the agent's --namespaces")
+var errUnserved = errors.New("the target's namespace is not among the agent's --namespaces")
 
 // reconcile starts, updates and stops loops, so that they match the list.
 func (s *Scraper) reconcile(ctx context.Context) {
@@ -26,16 +26,7 @@ func (s *Scraper) reconcile(ctx context.Context) {
 		wanted[t.ID()] = t
 	}
 	compiled := s.unchangedRules(u.List)
-	ended := map[*targets.Target][]labelled.Sample{}
-	for id, l := range s.loops {
-		// Its budget depends on whether a target is confined.
-		if t := wanted[id]; t == nil || t.Confined != l.settings.Load().target.Confined {
-			ended[l.settings.Load().target] = l.remove()
-			s.mu.Lock()
-			delete(s.loops, id)
-			s.mu.Unlock()
-		}
-	}
+	ended := s.removeUnwanted(wanted)
 	var started []*loop
 	for id, t := range wanted {
 		l := s.loops[id]
@@ -46,6 +37,7 @@ func (s *Scraper) reconcile(ctx context.Context) {
 		if !l.settings.Load().match(t, &u) {
 			l.settings.Store(s.settingsOf(t, &u, compiled))
 		}
+		l.retired.Store(nil)
 		signal(l.wake)
 	}
 	s.start(ctx, started, arrivals)
@@ -56,6 +48,31 @@ func (s *Scraper) reconcile(ctx context.Context) {
 	for _, l := range s.loops {
 		l.open.expire(time.Now())
 	}
+}
+
+// removeUnwanted removes the loops that a list lacks, and returns the stale markers of their targets.
+func (s *Scraper) removeUnwanted(wanted map[string]*targets.Target) map[*targets.Target][]labelled.Sample {
+	ended := map[*targets.Target][]labelled.Sample{}
+	for id, l := range s.loops {
+		current := l.settings.Load().target
+		next := wanted[id]
+		if next != nil && next.Confined == current.Confined { // Its budget depends on whether it is confined.
+			continue
+		}
+		end := time.Now()
+		if next == nil && current.Remote {
+			var over bool
+			end, over = l.retire(end)
+			if !over {
+				continue
+			}
+		}
+		ended[current] = l.remove(end)
+		s.mu.Lock()
+		delete(s.loops, id)
+		s.mu.Unlock()
+	}
+	return ended
 }
 
 // takeUpdate returns the last update, and the arrivals since the last call.

@@ -149,12 +149,12 @@ func (l *loop) giveWay(refusal error) {
 
 // endNow ends all the target's series.
 func (l *loop) endNow(s *settings) {
-	l.scraper.storeMarkers(l.scraper.abandoned(s.target.Labels, l.end()), time.Now())
+	l.scraper.storeMarkers(l.scraper.abandoned(s.target.Labels, l.end(time.Now())), time.Now())
 }
 
 // end returns the stale markers of all the target's series, and frees its share of the budget.
-func (l *loop) end() []labelled.Sample {
-	t := max(time.Now().UnixMilli(), l.last.UnixMilli()+1)
+func (l *loop) end(at time.Time) []labelled.Sample {
+	t := max(at.UnixMilli(), l.last.UnixMilli()+1)
 	markers := l.cache.abort(nil, t)
 	for _, report := range l.reports {
 		markers = append(markers, staleMarker(report, t))
@@ -165,10 +165,10 @@ func (l *loop) end() []labelled.Sample {
 }
 
 // remove stops the loop of a target that has left the list, and returns the stale markers of its series and of its marker.
-func (l *loop) remove() []labelled.Sample {
+func (l *loop) remove(at time.Time) []labelled.Sample {
 	l.stop()
 	<-l.done // A new target may have the same series.
-	stale := append(l.end(), l.replaceMarker(labels.EmptyLabels())...)
+	stale := append(l.end(at), l.replaceMarker(labels.EmptyLabels())...)
 	l.setCatalog(nil)
 	l.scraper.budget.close(l.account)
 	return stale

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A timeout counts as the pacer's refusal if its waits took more than the timeout ÷ pacedDivisor.
@@ -23,7 +23,7 @@ var (
 
 // scrape scrapes the target once, and stores the result with the time at. ctx is that of [account.watch].
 func (l *loop) scrape(ctx context.Context, at time.Time) {
-	if l.isTooSoon(at) {
+	if l.isTooSoon(at) || l.hasRetired(at) {
 		return
 	}
 	s := l.settings.Load()
@@ -53,7 +53,7 @@ func (l *loop) prepare(s *settings) (authorization string, _ error) {
 	if err := cmp.Or(s.skipped, err, l.scraper.awaitSummary()); err != nil {
 		return "", err
 	}
-	if l.podIsGone(s.target.Pod) && !l.podSeen { // It may be running, so it is not down.
+	if l.podIsGone(s.target) && !l.podSeen { // It may be running, so it is not down.
 		return "", errPodUnseen
 	}
 	return authorization, nil
@@ -61,12 +61,15 @@ func (l *loop) prepare(s *settings) (authorization string, _ error) {
 
 // podIsGone reports whether the pod has left the kubelet's summary. While aggregators confirm the list, that takes two
 // summaries, because the first after the kubelet's start may lack pods. Some runtimes never report a pod there.
-func (l *loop) podIsGone(pod model.PodRef) bool {
+func (l *loop) podIsGone(t *targets.Target) bool {
+	if t.Remote { // Only aggregators can confirm that the pod still has its address.
+		return t.HasPod() && !l.scraper.isConfirmed()
+	}
 	slot, summary, ok := l.scraper.env.Latest()
 	switch {
 	case !ok:
 		return false
-	case slices.ContainsFunc(summary.Groups, func(g model.PodSamples) bool { return g.Pod.UID == pod.UID }):
+	case slices.ContainsFunc(summary.Groups, func(g model.PodSamples) bool { return g.Pod.UID == t.Pod.UID }):
 		l.podSeen, l.podMissed = true, 0
 		return false
 	}
@@ -76,7 +79,7 @@ func (l *loop) podIsGone(pod model.PodRef) bool {
 
 // read reads the target's series into the cache. If the target wins room that the cache lacked, it is requested again.
 func (l *loop) read(ctx context.Context, s *settings, authorization string, r *reading) error {
-	if l.podIsGone(s.target.Pod) {
+	if l.podIsGone(s.target) {
 		return errPodGone
 	}
 	if err := l.configure(s); err != nil {
@@ -105,9 +108,7 @@ func (l *loop) read(ctx context.Context, s *settings, authorization string, r *r
 // request requests the target, passes the response to r, and claims a share for it.
 func (l *loop) request(ctx context.Context, s *settings, authorization string, r *reading) error {
 	r.begin(ctx)
-	err := fetch(ctx, l.client, s, authorization, func(body io.Reader, openMetrics bool) error {
-		return r.read(body, openMetrics, &l.scraper.buffers)
-	})
+	err := fetch(ctx, l.client, s, authorization, func(from response) error { return r.read(from, &l.scraper.buffers) })
 	if err == nil {
 		return r.finish()
 	}
@@ -131,7 +132,7 @@ func (l *loop) configure(s *settings) error {
 	if s == l.current {
 		return nil
 	}
-	client, err := newClient(s, l.scraper.cfg.Dial)
+	client, err := newClient(s, l.scraper.dialerOf(s))
 	if err != nil {
 		return err
 	}

@@ -79,6 +79,9 @@ func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Scra
 	if cfg.Dial == nil {
 		cfg.Dial = new(net.Dialer).DialContext
 	}
+	if cfg.Lookup == nil {
+		cfg.Lookup = net.DefaultResolver.LookupNetIP
+	}
 	s := &Scraper{cfg: cfg, env: env, log: log, started: time.Now(), loops: map[string]*loop{}}
 	s.budget = newBudget(cfg)
 	s.recorder.store = env.Store
@@ -93,10 +96,12 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	same := s.update.List != nil && u.Hash == s.update.Hash
+	// An older aggregator would remove the remote targets during an update.
+	isOlder := u.Serial < s.update.Serial || !u.Assigns && s.update.Assigns && s.update.List.HasRemote()
 	switch {
 	case same:
 		u.List, u.Serial = s.update.List, max(u.Serial, s.update.Serial)
-	case u.Serial < s.update.Serial && time.Since(s.updated) < confirmedFor:
+	case isOlder && time.Since(s.updated) < confirmedFor:
 		return targets.Reply{Outdated: true, Catalogs: s.catalogs()}
 	case u.List == nil:
 		return targets.Reply{NeedsList: true}

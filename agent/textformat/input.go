@@ -92,18 +92,32 @@ func (in *input) appendLine() error {
 	return err
 }
 
-// readLine returns the next line, which may be the rest of the response. It shortens a long comment.
+// readLine returns the next line, which may be the rest of the response. It shortens a long comment, and omits a long
+// line of an ignored metric.
 func (in *input) readLine() ([]byte, error) {
 	line, err := in.reader.ReadSlice('\n')
 	if !errors.Is(err, bufio.ErrBufferFull) {
 		return line, err
 	}
-	if line[0] != '#' {
-		return nil, fmt.Errorf("%w %d KiB: %.64q", ErrLongLine, in.reader.Size()>>10, line)
+	if line[0] == '#' {
+		start := bytes.ToValidUTF8(line[:2*maxHelp], nil) // a copy
+		return bytes.TrimRight(start, `\`), in.skipLine()
 	}
-	start := bytes.ToValidUTF8(line[:2*maxHelp], nil) // a copy
-	for errors.Is(err, bufio.ErrBufferFull) {
-		_, err = in.reader.ReadSlice('\n')
+	name, _, found := bytes.Cut(line, []byte("{"))
+	name = bytes.TrimSpace(name)
+	hasName := found && len(name) > 0
+	if hasName && in.Ignores != nil && in.Ignores(string(name)) {
+		return nil, in.skipLine()
 	}
-	return bytes.TrimRight(start, `\`), err
+	return nil, fmt.Errorf("%w %d KiB: %.64q", ErrLongLine, in.reader.Size()>>10, line)
+}
+
+// skipLine discards the rest of a line.
+func (in *input) skipLine() error {
+	for {
+		_, err := in.reader.ReadSlice('\n')
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			return err
+		}
+	}
 }

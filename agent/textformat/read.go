@@ -24,6 +24,8 @@ type Response struct {
 	OpenMetrics bool
 	// Filter, if not nil, returns what is to be read of each line. That may be nothing.
 	Filter func(line []byte) []byte
+	// Ignores, if not nil, reports whether a metric is not needed. Its lines may then have any length.
+	Ignores func(metric string) bool
 	// Pace, if not nil, must call parse and return its error, or one of its own. parse handles one piece, and
 	// never waits for the body.
 	Pace func(parse func() error) error

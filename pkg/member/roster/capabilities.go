@@ -42,6 +42,8 @@ const (
 	CanServeScraped
 	// CanComputeQuantiles means that the agent applies quantile_over_time in the operations of package eval.
 	CanComputeQuantiles
+	// CanScrapeRemote means that the agent scrapes, and accepts targets that are not on its node.
+	CanScrapeRemote
 )
 
 // Has reports whether c includes every capability in want.

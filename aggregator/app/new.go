@@ -229,7 +229,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.work = append(a.work, changes.work...)
 	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
 	if scraping != nil {
-		a.work, pages = append(a.work, scraping.Run, targetHistory.Run), append(pages, scraping.Page())
+		a.work = append(a.work, scraping.Run, targetHistory.Run, newFleetFeed(kube, members).run)
+		pages = append(pages, scraping.Page())
 	}
 	if kube.Direct != nil {
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())

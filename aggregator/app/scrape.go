@@ -31,10 +31,10 @@ type ScrapeConfig struct {
 }
 
 func (c *ScrapeConfig) addFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&c.Enabled, "scrape", false, "assign the targets of ServiceMonitors and PodMonitors to agents, and serve their series; needs --watch-pods")
+	fs.BoolVar(&c.Enabled, "scrape", false, "assign the targets of ServiceMonitors, PodMonitors, Probes and ScrapeConfigs to agents, and serve their series; needs --watch-pods")
 	timetext.DurationVar(fs, &c.Interval, "scrape-interval", 30*time.Second, "interval of the targets that set none")
 	fs.BoolVar(&c.Annotations, "scrape-annotations", true, "with --scrape, also scrape the pods and Services with the annotation prometheus.io/scrape")
-	fs.BoolVar(&c.ControlPlane, "scrape-control-plane", true, "with --scrape, also scrape CoreDNS and the parts of the control plane that run as pods")
+	fs.BoolVar(&c.ControlPlane, "scrape-control-plane", true, "with --scrape, also scrape the API server, CoreDNS and the other parts of the control plane that run as pods")
 }
 
 func (c *ScrapeConfig) validate() error {

@@ -117,7 +117,7 @@ func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Targ
 		down := eval.DownTarget{Period: t.Period, Labels: t.Labels, Interval: max(t.Interval, targets.MinInterval)}
 		// The outage may apply from before Kubernetes reported it.
 		reported := o.Down.Within(period.Period{From: t.From, To: t.To + eval.NoticeTime})
-		if len(reported) == 0 || !t.Labels.Has(targets.JobLabel) || !s.selects(down.Up()) {
+		if len(reported) == 0 || t.Remote || !t.Labels.Has(targets.JobLabel) || !s.selects(down.Up()) {
 			continue
 		}
 		bytes += t.Labels.ByteSize()

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // shortGap is the longest loss of a node's series that the series around it describe, in seconds. In a longer one,
@@ -124,10 +125,34 @@ func (n *nodeScrapes) missedOf(t *history.Target) period.Set {
 	if t.Refused {
 		return period.Of(period.Period{From: t.From + interval, To: t.To}).Subtract(n.down)
 	}
+	if t.Remote {
+		return n.missedOfRemote(*t)
+	}
 	var all []period.Period
 	for _, gap := range n.gaps {
 		for _, p := range period.Of(gap).Subtract(n.down) {
 			all = append(all, n.missedIn(t, p, gap.To != eval.Forever && p.To == gap.To))
+		}
+	}
+	return period.Of(all...)
+}
+
+// missedOfRemote is like missedOf for a remote target, which is missing even while its agent's node is down.
+func (n *nodeScrapes) missedOfRemote(t history.Target) period.Set {
+	instance := targets.InstanceOf(t.Labels)
+	hasMoved := slices.ContainsFunc(n.Changes[n.from.node], func(c eval.TargetChange) bool {
+		return c.Moved && c.Instance == instance && t.To-1 <= c.At && c.At <= t.To
+	})
+	if hasMoved { // Another agent has scraped it by then.
+		t.To += int64((t.Interval + targets.DeliveredWithin) / time.Second)
+	}
+	var all []period.Period
+	for _, gap := range n.gaps {
+		// The node finds the move of a series by its instance.
+		isInReport := hasMoved && t.Fixed == targets.FixedAll && t.FirstScrape < gap.From
+		if !isInReport {
+			all = append(all, n.missedIn(&t, gap, gap.To != eval.Forever))
+			all = append(all, n.down.Within(gap).Within(t.Period)...)
 		}
 	}
 	return period.Of(all...)

@@ -266,6 +266,8 @@ type expected struct {
 	labels  map[string]nodeLabels
 	reasons map[string]string // why others cannot run the agent
 	changed func(name string, there bool)
+	// unsupported must not change once aggregators run.
+	unsupported []coverage.Unsupported
 }
 
 // set adds or removes a node.
@@ -281,7 +283,7 @@ func (e *expected) set(name string, there bool) {
 }
 
 // Unsupported and Status implement [app.Connection.Expected].
-func (e *expected) Unsupported() []coverage.Unsupported { return nil }
+func (e *expected) Unsupported() []coverage.Unsupported { return e.unsupported }
 func (e *expected) Status() expectednodes.Status        { return expectednodes.Status{} }
 
 // Nodes implements [metricsapi.Nodes], as the methods that follow do.

@@ -162,7 +162,7 @@ func (n *node) start() {
 	})
 	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, secure)) })
 	n.agent = a
-	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began.Add(n.ahead()), Capabilities: holder.Capabilities &^ n.lacks}, a.listener)
+	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began.Add(n.ahead()), Capabilities: n.capabilities()}, a.listener)
 	synctest.Wait() // what it does at once is done
 }
 

@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
@@ -24,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 )
 
@@ -43,6 +45,7 @@ type scraping struct {
 type application struct {
 	*entity
 	pod      string // with its namespace
+	address  netip.AddrPort
 	listener *memnet.Listener
 	server   *http.Server
 	// metrics returns the response, given the pod's age.
@@ -77,7 +80,10 @@ func (f *fleet) joinListed(name string) *node {
 
 // monitor adds a PodMonitor.
 func (f *fleet) monitor(namespace, name, spec string) {
-	o := &monitor.Object{Kind: monitor.PodMonitor, Namespace: namespace, Name: name, Spec: spec}
+	f.setMonitor(&monitor.Object{Kind: monitor.PodMonitor, Namespace: namespace, Name: name, Spec: spec})
+}
+
+func (f *fleet) setMonitor(o *monitor.Object) {
 	f.scraping.monitors = append(f.scraping.monitors, o)
 	for _, d := range f.scraping.discoveries {
 		d.SetMonitor(o)
@@ -116,6 +122,15 @@ func (n *node) newScraper(a *agent, env scraper.Env, reg prometheus.Registerer) 
 	return created
 }
 
+// capabilities returns those that the node's agent announces.
+func (n *node) capabilities() roster.Capabilities {
+	all := holder.Capabilities &^ n.lacks
+	if n.fleet.scraping != nil && n.lacks == 0 {
+		all |= roster.CanScrapeRemote
+	}
+	return all
+}
+
 func (n *node) sourceNames() (names []labelled.Source) {
 	for _, source := range n.sources {
 		names = append(names, source.Spec().Name)
@@ -140,11 +155,10 @@ http_request_duration_seconds_count %[1]v
 	return fmt.Sprintf(text, 2*float64(age.Milliseconds())/1000)
 }
 
-// deploy starts an application that returns [requests].
-func (f *fleet) deploy(node, namespace, name string) *application {
+// startExporter starts an application without a pod, which returns [requests].
+func (f *fleet) startExporter() *application {
 	address := netip.AddrPortFrom(f.newAddress().Addr(), 8080)
-	uid := name + "-" + address.Addr().String()
-	a := &application{pod: namespace + "/" + name, listener: memnet.Listen(address)}
+	a := &application{address: address, listener: memnet.Listen(address)}
 	a.serves(requests)
 	began := time.Now()
 	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -153,10 +167,18 @@ func (f *fleet) deploy(node, namespace, name string) *application {
 	go func() { _ = a.server.Serve(a.listener) }()
 	f.t.Cleanup(func() { _ = a.server.Close() })
 	f.scraping.apps.Store(address.String(), a)
+	return a
+}
+
+// deploy starts an application that returns [requests].
+func (f *fleet) deploy(node, namespace, name string) *application {
+	a := f.startExporter()
+	a.pod = namespace + "/" + name
+	uid := name + "-" + a.address.Addr().String()
 	f.set(&core.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: types.UID(uid), CreationTimestamp: metav1.Now()},
 		Spec:       core.PodSpec{NodeName: node, Containers: []core.Container{{Name: "app", Ports: []core.ContainerPort{{Name: "http", ContainerPort: 8080}}}}},
-		Status:     core.PodStatus{Phase: core.PodRunning, PodIP: address.Addr().String()},
+		Status:     core.PodStatus{Phase: core.PodRunning, PodIP: a.address.Addr().String()},
 	})
 	a.entity = f.nodes[node].add(a.pod+"/"+uid, "app", schedule{10, 0})
 	return a

@@ -14,9 +14,11 @@ type Unscraped struct {
 	// Down is set if the record is about the node. The other fields are then empty.
 	Down bool `json:"down,omitempty"`
 	// Instance is set if the record is only about the addition or removal of a target, at the time Since. It is a value of
-	// targets.Instance. Such a record has no labels, and of the fields below only Removed and Interval.
+	// targets.Instance. Such a record has no labels, and of the fields below only Removed, Moved and Interval.
 	Instance uint64 `json:"instance,omitempty,string"`
 	Removed  bool   `json:"removed,omitempty"`
+	// Moved is set if the removed target was assigned to another node.
+	Moved bool `json:"moved,omitempty"`
 
 	// FirstScrape is the time by which a running agent would have scraped the target.
 	FirstScrape int64 `json:"firstScrape,omitempty"`
@@ -25,6 +27,8 @@ type Unscraped struct {
 	Fixed    string `json:"fixed,omitempty"`
 	// Refused is set if the target is in no agent's list. Otherwise it was scraped whenever its node had an agent.
 	Refused bool `json:"refused,omitempty"`
+	// Remote is set if the target was only assigned to the node, and so is not down with it.
+	Remote bool `json:"remote,omitempty"`
 	// Why is a clause for users.
 	Why string `json:"why,omitempty"`
 }

@@ -10,6 +10,6 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A target has been down for 15 minutes.
-      description: The job {{ $labels.job }} in {{ $labels.namespace }} has {{ $value }} of its targets down. Alerts about their metrics cannot start.
+      description: The job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}{{ end }} has {{ $value }} of its targets down. Alerts about their metrics cannot start.
       action: Read the errors with kubectl rollcall targets.
       link: /targets

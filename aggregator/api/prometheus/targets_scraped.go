@@ -37,6 +37,8 @@ type scraped struct {
 	Series         int             `json:"series"`
 	LargestMetrics []targets.Count `json:"largestMetrics,omitempty"`
 	Notes          []string        `json:"notes,omitempty"`
+	// ScrapedBy is the node of the agent, if the caller may see nodes.
+	ScrapedBy string `json:"scrapedBy,omitempty"`
 }
 
 // scrapeReport describes the monitors and the targets that the caller may see. The parameter namespace selects one.
@@ -73,6 +75,7 @@ func (c *call) addScraped(ctx context.Context, s *promql.Session, of delivery.Se
 	for _, t := range report.Targets {
 		if nodes.Empty() {
 			t.Node = ""
+			t.PodNode = ""
 		}
 		all = append(all, describeTarget(&t))
 	}
@@ -81,6 +84,7 @@ func (c *call) addScraped(ctx context.Context, s *promql.Session, of delivery.Se
 	})
 	data.Active = append(data.Active, all...)
 	data.Monitors = append([]*discovery.Pool{}, report.Pools...)
+	data.Notes = report.Notes
 	return report.Warnings, nil
 }
 
@@ -90,7 +94,7 @@ func describeTarget(t *delivery.Target) target {
 	discovered := labels.FromStrings(
 		model.AddressLabel, u.Host, model.SchemeLabel, u.Scheme, model.MetricsPathLabel, u.Path,
 		model.ScrapeIntervalLabel, interval, model.ScrapeTimeoutLabel, timeout, model.JobLabel, t.Pool,
-		"__meta_kubernetes_namespace", t.Pod.Namespace, "__meta_kubernetes_pod_name", t.Pod.Name, "__meta_kubernetes_pod_node_name", t.Node,
+		"__meta_kubernetes_namespace", t.Pod.Namespace, "__meta_kubernetes_pod_name", t.Pod.Name, "__meta_kubernetes_pod_node_name", t.PodNode,
 	)
 	status := &t.Status
 	return target{
@@ -98,7 +102,7 @@ func describeTarget(t *delivery.Target) target {
 		Health: status.Health, LastScrape: status.Scraped,
 		scraped: &scraped{
 			ScrapeURL: t.URL, GlobalURL: t.URL, ScrapeTimeout: timeout, LastError: status.Error, LastScrapeDuration: status.Duration.Seconds(),
-			Confined: t.Confined, Series: status.Series, LargestMetrics: status.Largest, Notes: status.Notes,
+			Confined: t.Confined, Series: status.Series, LargestMetrics: status.Largest, Notes: status.Notes, ScrapedBy: t.Node,
 		},
 	}
 }

@@ -9,14 +9,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 )
 
 const (
-	// maxAnnotation limits the value of an annotation that relabelling can read, and maxAnnotations all those of an object,
-	// in bytes. Longer ones hold whole documents, and a large cluster has 150,000 pods.
-	maxAnnotation, maxAnnotations = 512, 8 << 10
+	// maxAnnotations limits the annotations of an object that relabelling can read, in bytes. A large cluster has 150,000 pods.
+	maxAnnotations = 8 << 10
 	// maxPorts limits the ports of a container or a Service. A range of ports for media can have thousands.
 	maxPorts = 128
 )
@@ -30,10 +30,14 @@ func convertPod(o *corev1.Pod) *monitor.Pod {
 	p := &monitor.Pod{
 		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Node: o.Spec.NodeName, IP: ip, HostNetwork: o.Spec.HostNetwork,
 		KubeletUID: cmp.Or(o.Annotations[corev1.MirrorPodAnnotationKey], string(o.UID)),
-		Phase:      string(o.Status.Phase), Leaving: o.DeletionTimestamp != nil,
+		Hostname:   o.Spec.Hostname, Subdomain: o.Spec.Subdomain, Created: o.CreationTimestamp.Time,
+		Phase: string(o.Status.Phase), Leaving: o.DeletionTimestamp != nil,
 		Labels: fewLabels(o.Labels), Annotations: shortAnnotations(o.Annotations), Oversized: len(o.Labels) > monitor.MaxObjectLabels,
 	}
 	p.HostIP, _ = netip.ParseAddr(o.Status.HostIP) // It is only a label.
+	if len(o.Status.PodIPs) > 1 {
+		p.SecondIP, _ = netip.ParseAddr(o.Status.PodIPs[1].IP) // An invalid one is not used.
+	}
 	p.Ready = slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
@@ -59,6 +63,8 @@ func bindsLoopback(arg string) bool {
 
 func convertContainer(o *corev1.Container, statuses []corev1.ContainerStatus, isInit bool) monitor.Container {
 	c := monitor.Container{Name: o.Name, Image: o.Image, Init: isInit}
+	configuresState := func(arg string) bool { return strings.HasPrefix(arg, "--custom-resource-state-config") }
+	c.CustomResources = slices.ContainsFunc(o.Command, configuresState) || slices.ContainsFunc(o.Args, configuresState)
 	if i := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == o.Name }); i >= 0 {
 		c.ID = statuses[i].ContainerID
 	}
@@ -86,10 +92,14 @@ func shortAnnotations(all map[string]string) monitor.Map {
 	keys := slices.Sorted(maps.Keys(all))
 	for _, first := range []bool{true, false} {
 		for _, key := range keys {
-			bytes := len(key) + len(all[key])
-			fits := len(all[key]) <= maxAnnotation && size+bytes <= maxAnnotations && len(kept) < monitor.MaxObjectLabels
+			value := all[key]
+			if len(value) > monitor.MaxAnnotation {
+				value = monitor.LongValue
+			}
+			bytes := len(key) + len(value)
+			fits := size+bytes <= maxAnnotations && len(kept) < monitor.MaxObjectLabels
 			if fits && strings.HasPrefix(key, "prometheus.io/") == first {
-				kept[key] = all[key]
+				kept[key] = value
 				size += bytes
 			}
 		}
@@ -100,6 +110,12 @@ func shortAnnotations(all map[string]string) monitor.Map {
 func convertService(o *corev1.Service) *monitor.Service {
 	s := &monitor.Service{Namespace: o.Namespace, Name: o.Name, Labels: fewLabels(o.Labels), Annotations: shortAnnotations(o.Annotations)}
 	s.Oversized = len(o.Labels) > monitor.MaxObjectLabels
+	s.Created = o.CreationTimestamp.Time
+	s.Headless = o.Spec.ClusterIP == corev1.ClusterIPNone
+	s.PublishesNotReady = o.Spec.PublishNotReadyAddresses
+	if len(o.Spec.IPFamilies) > 0 {
+		s.Family = string(o.Spec.IPFamilies[0])
+	}
 	if o.Spec.Type != corev1.ServiceTypeExternalName && len(o.Spec.Selector) <= monitor.MaxObjectLabels {
 		s.Selector = o.Spec.Selector
 	}
@@ -108,7 +124,8 @@ func convertService(o *corev1.Service) *monitor.Service {
 		if target.Name == "" {
 			target.Number = cmp.Or(port.TargetPort.IntVal, port.Port)
 		}
-		s.Ports = append(s.Ports, monitor.ServicePort{Port: monitor.Port{Name: port.Name, Number: port.Port, Protocol: string(port.Protocol)}, Target: target})
+		exposed := monitor.Port{Name: port.Name, Number: port.Port, Protocol: string(port.Protocol)}
+		s.Ports = append(s.Ports, monitor.ServicePort{Port: exposed, Target: target, AppProtocol: ptr.Deref(port.AppProtocol, "")})
 	}
 	return s
 }

@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 )
 
 func runningPod(namespace string) *corev1.Pod {
@@ -58,12 +61,24 @@ func TestLoopback(t *testing.T) {
 
 func TestLargeAnnotationsDoNotDisplaceThoseOfPrometheus(t *testing.T) {
 	p := runningPod("shop")
-	p.Annotations = map[string]string{"prometheus.io/scrape": "true", "document": strings.Repeat("x", maxAnnotation+1)}
+	p.Annotations = map[string]string{"prometheus.io/scrape": "true", "document": strings.Repeat("x", monitor.MaxAnnotation+1)}
 	for i := range 1000 {
 		p.Annotations[fmt.Sprint("a", i)] = strings.Repeat("x", 100)
 	}
 	got := convertPod(p).Annotations
 	if got.Get("prometheus.io/scrape") != "true" || got.Get("document") != "" || got.Get("a0") == "" || got.Get("a999") != "" {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestRoutesOfAnIngress(t *testing.T) {
+	paths := networkingv1.IngressRuleValue{HTTP: &networkingv1.HTTPIngressRuleValue{Paths: []networkingv1.HTTPIngressPath{{}, {Path: "/cart"}}}}
+	got := routesOf(&networkingv1.IngressSpec{
+		TLS:   []networkingv1.IngressTLS{{Hosts: []string{"*.shop.example", "bank.example"}}},
+		Rules: []networkingv1.IngressRule{{Host: "a.shop.example", IngressRuleValue: paths}, {Host: "b.a.shop.example"}, {Host: "bank.example"}},
+	})
+	const want = "[{https a.shop.example /} {https a.shop.example /cart} {http b.a.shop.example /} {https bank.example /}]"
+	if fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -11,60 +14,83 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 )
 
-// A serviceStore implements [watcher.Store].
-type serviceStore struct{ *Watches }
+// A store implements [watcher.Store]. It passes objects of the type O to a discovery, as the type T.
+type store[O metav1.Object, T any] struct {
+	discovery *discovery.Discovery
+	// convert returns nil for an object that does not count.
+	convert     func(O) *T
+	set, delete func(*T)
+	replace     func([]*T)
+}
 
-func (s serviceStore) Convert(o *corev1.Service) (versioned[monitor.Service], error) {
-	item := versioned[monitor.Service]{serial: serialOf(o)}
-	if service := convertService(o); s.serves(o.Namespace) || service.IsAPIServer() {
-		item.value = service
+func (s store[O, T]) Convert(o O) (versioned[T], error) {
+	return versioned[T]{value: s.convert(o), serial: serialOf(o)}, nil
+}
+
+func (s store[O, T]) Set(item versioned[T]) { apply(s.discovery, item, s.set) }
+
+func (s store[O, T]) Delete(item versioned[T]) { apply(s.discovery, item, s.delete) }
+
+func (s store[O, T]) Replace(items []versioned[T]) { replace(s.discovery, items, s.replace) }
+
+func (w *Watches) services() store[*corev1.Service, monitor.Service] {
+	convert := func(o *corev1.Service) *monitor.Service {
+		if !w.serves(o.Namespace) && !isOfAPIServer(o) {
+			return nil
+		}
+		return convertService(o)
 	}
-	return item, nil
+	d := w.cfg.Discovery
+	return store[*corev1.Service, monitor.Service]{d, convert, d.SetService, d.DeleteService, d.ReplaceServices}
 }
 
-func (s serviceStore) Set(item versioned[monitor.Service]) {
-	apply(s.cfg.Discovery, item, s.cfg.Discovery.SetService)
-}
-
-func (s serviceStore) Delete(item versioned[monitor.Service]) {
-	apply(s.cfg.Discovery, item, s.cfg.Discovery.DeleteService)
-}
-
-func (s serviceStore) Replace(items []versioned[monitor.Service]) {
-	replace(s.cfg.Discovery, items, s.cfg.Discovery.ReplaceServices)
-}
-
-// A monitorStore implements [watcher.Store].
-type monitorStore struct {
-	*Watches
-	resource discovery.Resource
-	kind     monitor.Kind
-}
-
-func (s monitorStore) Convert(u *unstructured.Unstructured) (versioned[monitor.Object], error) {
-	item := versioned[monitor.Object]{serial: serialOf(u)}
-	namespace := u.GetNamespace()
-	if namespace == "" || !s.serves(namespace) && !s.cfg.Trusts(namespace) {
-		return item, nil
+func (w *Watches) endpointSlices() store[*discoveryv1.EndpointSlice, monitor.Slice] {
+	convert := func(o *discoveryv1.EndpointSlice) *monitor.Slice {
+		namespace := o.Namespace
+		if isOfAPIServer(o) {
+			namespace = monitor.SystemNamespace
+		}
+		if !w.serves(namespace) {
+			return nil
+		}
+		return convertSlice(o)
 	}
-	spec, err := json.Marshal(u.Object["spec"])
-	item.value = &monitor.Object{Kind: s.kind, Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time}
-	if len(spec) <= monitor.MaxSpec {
-		item.value.Spec = string(spec)
+	d := w.cfg.Discovery
+	return store[*discoveryv1.EndpointSlice, monitor.Slice]{d, convert, d.SetSlice, d.DeleteSlice, d.ReplaceSlices}
+}
+
+func isOfAPIServer(o metav1.Object) bool {
+	return o.GetNamespace() == monitor.APIServerNamespace && o.GetName() == monitor.APIServerName
+}
+
+func (w *Watches) ingresses() store[*networkingv1.Ingress, monitor.Ingress] {
+	convert := func(o *networkingv1.Ingress) *monitor.Ingress {
+		if !w.serves(o.Namespace) {
+			return nil
+		}
+		return convertIngress(o)
 	}
-	return item, err
+	d := w.cfg.Discovery
+	return store[*networkingv1.Ingress, monitor.Ingress]{d, convert, d.SetIngress, d.DeleteIngress, d.ReplaceIngresses}
 }
 
-func (s monitorStore) Set(item versioned[monitor.Object]) {
-	apply(s.cfg.Discovery, item, s.cfg.Discovery.SetMonitor)
-}
-
-func (s monitorStore) Delete(item versioned[monitor.Object]) {
-	apply(s.cfg.Discovery, item, s.cfg.Discovery.DeleteMonitor)
-}
-
-func (s monitorStore) Replace(items []versioned[monitor.Object]) {
-	replace(s.cfg.Discovery, items, func(all []*monitor.Object) { s.cfg.Discovery.ReplaceMonitors(s.resource, all) })
+func (w *Watches) monitors(r discovery.Resource) store[*unstructured.Unstructured, monitor.Object] {
+	kind := discovery.MonitorKinds()[r]
+	convert := func(u *unstructured.Unstructured) *monitor.Object {
+		namespace := u.GetNamespace()
+		if namespace == "" || !w.serves(namespace) && !w.cfg.Trusts(namespace) {
+			return nil
+		}
+		o := &monitor.Object{Kind: kind, Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time}
+		spec, _ := json.Marshal(u.Object["spec"]) // It was decoded from JSON.
+		if len(spec) <= monitor.MaxSpec {
+			o.Spec = string(spec)
+		}
+		return o
+	}
+	d := w.cfg.Discovery
+	replaceAll := func(all []*monitor.Object) { d.ReplaceMonitors(r, all) }
+	return store[*unstructured.Unstructured, monitor.Object]{d, convert, d.SetMonitor, d.DeleteMonitor, replaceAll}
 }
 
 // A PodItem is the item of a Pod in a [PodStore].

@@ -1,4 +1,4 @@
-// Package monitors passes the cluster's ServiceMonitors, PodMonitors, Services and Pods to a discovery, and reads the
+// Package monitors passes the cluster's monitors, and the objects that they select, to a discovery, and reads the
 // Secrets that monitors refer to. The definitions of the monitors need not be installed, and may be added or removed at
 // any time.
 package monitors
@@ -13,6 +13,8 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -22,16 +24,17 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
-	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 )
 
-// The numbers of objects in one list request. That of monitors is small, because one may have a megabyte.
-const servicesPage, monitorsPage = 500, 50
+// The numbers of objects in one list request. The second is small, because such an object may have a megabyte.
+const servicesPage, smallPage = 500, 50
 
 // A Config holds the collaborators of [Watches].
 type Config struct {
 	Discovery *discovery.Discovery
 	Services  watcher.Client[*corev1.ServiceList]
+	Slices    watcher.Client[*discoveryv1.EndpointSliceList]
+	Ingresses watcher.Client[*networkingv1.IngressList]
 	Custom    dynamic.Interface
 	// Served, if not empty, lists the only namespaces whose pods are scraped. The monitors of the namespaces that
 	// Trusts accepts count in any case.
@@ -51,33 +54,63 @@ func New(cfg Config, metrics *watcher.Metrics, log *slog.Logger) *Watches {
 	return &Watches{cfg: cfg, metrics: metrics, log: log}
 }
 
-// Run watches Services and monitors until ctx ends. Another watch must feed [Watches.Pods].
+// addedResources returns those that the manifests of ddd9cfb do not grant.
+func addedResources() []discovery.Resource {
+	return []discovery.Resource{discovery.Probes, discovery.ScrapeConfigs, discovery.EndpointSlices, discovery.Ingresses}
+}
+
+// Run watches all but the Pods until ctx ends. Another watch must feed [Watches.Pods].
 func (w *Watches) Run(ctx context.Context) {
+	w.cfg.Discovery.Await(addedResources()...)
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() {
-		from := watcher.Source[*corev1.ServiceList]{Client: w.cfg.Services, PageSize: servicesPage, Check: checkList[*corev1.ServiceList]}
-		watcher.Run(ctx, w.watcher(discovery.Services, w.reporter(discovery.Services, "services")), from, serviceStore{w})
-	})
-	for resource, kind := range map[discovery.Resource]monitor.Kind{discovery.ServiceMonitors: monitor.ServiceMonitor, discovery.PodMonitors: monitor.PodMonitor} {
-		running.Go(func() { w.watchMonitors(ctx, resource, kind) })
+	running.Go(func() { w.watchServices(ctx) })
+	running.Go(func() { w.watchSlices(ctx) })
+	running.Go(func() { w.watchIngresses(ctx) })
+	for resource := range discovery.MonitorKinds() {
+		running.Go(func() { w.watchMonitors(ctx, resource) })
 	}
 }
 
-func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource, kind monitor.Kind) {
-	const group = "monitoring.coreos.com"
-	report := w.reporter(r, string(r)+"."+group)
+func (w *Watches) watchServices(ctx context.Context) {
+	from := watcher.Source[*corev1.ServiceList]{Client: w.cfg.Services, PageSize: servicesPage, Check: checkList[*corev1.ServiceList]}
+	watcher.Run(ctx, w.watcher(discovery.Services, w.reporter(discovery.Services, "services")), from, w.services())
+}
+
+func (w *Watches) watchSlices(ctx context.Context) {
+	from := watcher.Source[*discoveryv1.EndpointSliceList]{
+		Client: w.cfg.Slices, PageSize: smallPage, Optional: true, Check: checkList[*discoveryv1.EndpointSliceList],
+		// Those of Services with a selector are almost all, and change with each pod.
+		Labels: discoveryv1.LabelManagedBy + "!=endpointslice-controller.k8s.io",
+	}
+	report := w.reporter(discovery.EndpointSlices, "endpointslices.discovery.k8s.io")
+	watcher.Run(ctx, w.watcher(discovery.EndpointSlices, report), from, w.endpointSlices())
+}
+
+func (w *Watches) watchIngresses(ctx context.Context) {
+	from := watcher.Source[*networkingv1.IngressList]{Client: w.cfg.Ingresses, PageSize: smallPage, Optional: true, Check: checkList[*networkingv1.IngressList]}
+	report := w.reporter(discovery.Ingresses, "ingresses.networking.k8s.io")
+	watcher.Run(ctx, w.watcher(discovery.Ingresses, report), from, w.ingresses())
+}
+
+func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource) {
+	resource := schema.GroupVersionResource{Group: "monitoring.coreos.com", Version: "v1", Resource: string(r)}
+	if r == discovery.ScrapeConfigs {
+		resource.Version = "v1alpha1"
+	}
+	report := w.reporter(r, resource.GroupResource().String())
 	watch := w.watcher(r, func(failed *watcher.Failure) {
-		if failed != nil && apierrors.IsNotFound(failed.Err) { // Without the definition, there are no objects.
-			w.cfg.Discovery.ReplaceMonitors(r, nil)
-			failed = nil
+		if failed == nil || !apierrors.IsNotFound(failed.Err) {
+			report(failed)
+			return
 		}
-		report(failed)
+		w.cfg.Discovery.ReplaceMonitors(r, nil) // Without the definition, there are no objects.
+		w.cfg.Discovery.SetWatchError(r, discovery.ErrUndefined)
 	})
 	watcher.Run(ctx, watch, watcher.Source[*unstructured.UnstructuredList]{
-		Client:   w.cfg.Custom.Resource(schema.GroupVersionResource{Group: group, Version: "v1", Resource: string(r)}),
-		PageSize: monitorsPage, Optional: true, Check: checkList[*unstructured.UnstructuredList],
-	}, monitorStore{w, r, kind})
+		Client:   w.cfg.Custom.Resource(resource),
+		PageSize: smallPage, Optional: true, Check: checkList[*unstructured.UnstructuredList],
+	}, w.monitors(r))
 }
 
 func (w *Watches) watcher(r discovery.Resource, report func(*watcher.Failure)) *watcher.Watcher {
@@ -90,7 +123,11 @@ func (w *Watches) watcher(r discovery.Resource, report func(*watcher.Failure)) *
 func (w *Watches) reporter(r discovery.Resource, grant string) func(*watcher.Failure) {
 	return func(failed *watcher.Failure) {
 		var err error
-		if failed != nil {
+		switch {
+		case failed == nil:
+		case slices.Contains(addedResources(), r) && (apierrors.IsForbidden(failed.Err) || apierrors.IsNotFound(failed.Err)):
+			err = discovery.ErrNotGranted
+		default:
 			err = fmt.Errorf("%s: %w.%s", failed.Verb, failed.Err, failed.Hint(grant))
 		}
 		w.cfg.Discovery.SetWatchError(r, err)

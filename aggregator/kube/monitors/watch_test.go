@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/dynamic"
-	typed "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
@@ -41,8 +41,10 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		api.Set(annotatedService("shop"), annotatedService("unserved"))
 		cfg := discovery.Config{Config: monitor.Config{Interval: time.Minute}, Annotations: true}
 		d, client := discovery.New(cfg, log), api.Config()
+		typed := kubernetes.NewForConfigOrDie(client)
 		w := New(Config{
-			Discovery: d, Services: typed.NewForConfigOrDie(client).Services(""), Custom: dynamic.NewForConfigOrDie(client),
+			Discovery: d, Services: typed.CoreV1().Services(""), Slices: typed.DiscoveryV1().EndpointSlices(""),
+			Ingresses: typed.NetworkingV1().Ingresses(""), Custom: dynamic.NewForConfigOrDie(client),
 			Served: []string{"shop"}, Trusts: cfg.Trusts,
 		}, watcher.NewMetrics(prometheus.NewRegistry()), log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
@@ -68,6 +70,9 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		}
 		w.Pods().Replace([]PodItem{item(runningPod("shop")), item(runningPod("unserved"))})
 		want("http://10.0.0.1:8080/metrics")
+		if notes := d.Report(func(string) bool { return true }).Notes; !strings.Contains(fmt.Sprint(notes), "lacks the CRDs of these kinds: ServiceMonitor, PodMonitor, Probe, ScrapeConfig.") {
+			t.Errorf("got the notes %q", notes)
+		}
 
 		api.SetDown(true)
 		time.Sleep(time.Minute)

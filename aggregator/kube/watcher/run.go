@@ -42,8 +42,8 @@ type Client[L runtime.Object] interface {
 // A Source describes how to list and watch a resource, or a subset of it.
 type Source[L runtime.Object] struct {
 	Client Client[L]
-	// Fields is a field selector. Empty selects all objects.
-	Fields string
+	// Fields and Labels are selectors. Empty ones select all objects.
+	Fields, Labels string
 	// PageSize is the number of objects in one list request. It must be positive.
 	PageSize int64
 	// Check, if not nil, receives the result of each list request, and returns the error that
@@ -95,6 +95,7 @@ func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Sourc
 		WatchFuncWithContext: func(parent context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 			ctx, cancel := context.WithTimeout(parent, time.Duration(*opts.TimeoutSeconds)*time.Second+watchGrace)
 			opts.FieldSelector = from.Fields
+			opts.LabelSelector = from.Labels
 			events, err := from.Client.Watch(ctx, opts)
 			if parent.Err() == nil {
 				w.recordRequest(verbWatch, err)
@@ -139,6 +140,7 @@ func list[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Sour
 	opts.ResourceVersion, opts.ResourceVersionMatch = "", ""
 	opts.TimeoutSeconds = new(int64(listTimeout))
 	opts.FieldSelector = from.Fields
+	opts.LabelSelector = from.Labels
 	page, err := from.Client.List(ctx, opts)
 	if from.Check != nil {
 		err = from.Check(page, opts.Continue == "", err)

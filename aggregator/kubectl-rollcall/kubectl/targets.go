@@ -17,9 +17,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-const aboutTargets = `List the ServiceMonitors and PodMonitors with their targets, problems first: why
-a monitor selects nothing, why a target is down, and which metrics have the most
-series. Without -n, the list covers the cluster.
+const aboutTargets = `List the ServiceMonitors, PodMonitors, Probes and ScrapeConfigs with their
+targets, problems first: why a monitor selects nothing, why a target is down,
+and which metrics have the most series. Without -n, the list covers the cluster.
 
 The name of a monitor or a pod shows each of its targets. If several have that
 name, write servicemonitor/NAME, podmonitor/NAME or pod/NAME.`
@@ -77,7 +77,7 @@ func (o *options) completeTargets(ctx context.Context, namespace string) ([]cobr
 			names = append(names, t.Pod)
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name != printable(name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" || name != printable(name) })
 	slices.Sort(names)
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 }
@@ -88,6 +88,7 @@ type targetReport struct {
 	Enabled  bool          `json:"enabled"`
 	Monitors []*scrapePool `json:"monitors"`
 	Warnings []string      `json:"warnings,omitempty"`
+	Notes    []string      `json:"notes,omitempty"`
 	// LeftOut describes what the caller may not see.
 	LeftOut []string `json:"leftOut,omitempty"`
 
@@ -119,6 +120,8 @@ type scrapeTarget struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
 	Node      string `json:"node,omitempty"`
+	// ScrapedBy is the node of its agent. Aggregators up to ddd9cfb omit it.
+	ScrapedBy string `json:"scrapedBy,omitempty"`
 
 	URL        string          `json:"scrapeUrl"`
 	Labels     labels.Labels   `json:"labels"`
@@ -132,11 +135,14 @@ type scrapeTarget struct {
 	Notes      []string        `json:"notes,omitempty"`
 }
 
+// name returns that of the target's pod, or else its instance.
+func (t *scrapeTarget) name() string { return cmp.Or(t.Pod, t.Labels.Get("instance")) }
+
 func readTargets(ctx context.Context, c *client.Client, namespace string) (*targetReport, error) {
 	type response struct {
-		Monitors      []*scrapePool
-		LeftOut       []string
-		ActiveTargets []struct {
+		Monitors       []*scrapePool
+		LeftOut, Notes []string
+		ActiveTargets  []struct {
 			scrapeTarget
 			ScrapePool       string
 			DiscoveredLabels map[string]string
@@ -148,6 +154,7 @@ func readTargets(ctx context.Context, c *client.Client, namespace string) (*targ
 	}
 	r := &targetReport{Enabled: data.Monitors != nil, Monitors: append([]*scrapePool{}, data.Monitors...), namespace: namespace}
 	r.Warnings, r.LeftOut = warnings, data.LeftOut
+	r.Notes = data.Notes
 	byName, endpoints := map[string]*scrapePool{}, map[[2]string]int{}
 	for _, p := range r.Monitors {
 		byName[p.Name] = p
@@ -190,7 +197,9 @@ func (r *targetReport) keep(name string) error {
 	}
 	namespace, pod, _ := parsePod(name) // no target has an invalid name
 	for _, p := range r.Monitors {
-		p.Listed = slices.DeleteFunc(p.Listed, func(t scrapeTarget) bool { return t.Pod != pod || namespace != "" && t.Namespace != namespace })
+		p.Listed = slices.DeleteFunc(p.Listed, func(t scrapeTarget) bool {
+			return t.Pod == "" || t.Pod != pod || namespace != "" && t.Namespace != namespace
+		})
 		p.Reasons, p.Unknown = nil, 0 // They are about other pods.
 	}
 	r.Monitors = slices.DeleteFunc(r.Monitors, func(p *scrapePool) bool { return len(p.Listed) == 0 })
@@ -216,7 +225,9 @@ func (r *targetReport) count() {
 			}
 		}
 		// The order of the words is down, unknown, up.
-		slices.SortStableFunc(p.Listed, func(a, b scrapeTarget) int { return cmp.Or(cmp.Compare(a.Health, b.Health), cmp.Compare(a.Pod, b.Pod)) })
+		slices.SortStableFunc(p.Listed, func(a, b scrapeTarget) int {
+			return cmp.Or(cmp.Compare(a.Health, b.Health), cmp.Compare(a.name(), b.name()))
+		})
 	}
 	slices.SortStableFunc(r.Monitors, func(a, b *scrapePool) int { return a.rank() - b.rank() })
 }

@@ -114,9 +114,12 @@ func (r *targetReport) targetTable() table {
 				note = strings.TrimSuffix(one.URL+": "+note, ": ")
 			}
 			t.rows = append(t.rows, []string{
-				one.Namespace, one.Pod, p.label, one.Health, strconv.Itoa(one.Series), scraped, took,
-				one.Interval, cmp.Or(one.Node, "-"), one.URL, one.Labels.String(), note,
+				one.Namespace, one.name(), p.label, one.Health, strconv.Itoa(one.Series), scraped, took,
+				one.Interval, cmp.Or(one.ScrapedBy, one.Node, "-"), one.URL, one.Labels.String(), note,
 			})
+			if one.Pod == "" {
+				t.columns[1].title = "TARGET"
+			}
 		}
 	}
 	return t
@@ -169,7 +172,7 @@ func (r *targetReport) remarks() (lines []string) {
 	for _, warning := range r.Warnings {
 		lines = append(lines, "Warning: "+sentence(warning))
 	}
-	for _, text := range r.LeftOut {
+	for _, text := range slices.Concat(r.Notes, r.LeftOut) {
 		lines = append(lines, sentence(text))
 	}
 	return lines

@@ -30,11 +30,14 @@ type Report struct {
 	Targets []Target
 	// Warnings describe what the report lacks, and what keeps targets from being scraped.
 	Warnings []string
+	// Notes are those of [discovery.Report].
+	Notes []string
 }
 
 // A Target is a target with the result of its last scrape.
 type Target struct {
-	*targets.Target
+	discovery.Target
+	// Node is the one that scrapes it.
 	Node   string
 	Status targets.Status
 }
@@ -58,7 +61,7 @@ func (s *Sender) Report(ctx context.Context, of Selection) (Report, error) {
 		return Report{}, ctx.Err()
 	}
 	found := s.cfg.Discovery.Report(of.Visible)
-	r := Report{Warnings: found.Problems}
+	r := Report{Warnings: found.Problems, Notes: found.Notes}
 	r.Pools = slices.DeleteFunc(found.Pools, func(p *discovery.Pool) bool { return of.Pool != "" && p.Name != of.Pool })
 	if err := s.cfg.Discovery.Err(); err != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("this aggregator sends no targets to agents, and its list may be incomplete: %v", err))
@@ -104,7 +107,7 @@ func (s *Sender) setStatuses(ctx context.Context, all []Target) {
 				err = errNodeDown
 			}
 			for i := range ofNode {
-				ofNode[i].Status = statusOf(ofNode[i].ID(), statuses, err)
+				ofNode[i].Status = statusOf(&ofNode[i], statuses, err)
 			}
 			return nil
 		})
@@ -135,7 +138,10 @@ func (s *Sender) statusesOf(ctx context.Context, node string) ([]targets.Status,
 
 var errNodeDown = errors.New("the pod's node is down: Kubernetes reports it as not ready")
 
-func statusOf(id string, statuses []targets.Status, failure error) targets.Status {
+func statusOf(t *Target, statuses []targets.Status, failure error) targets.Status {
+	if failure != nil && t.Remote {
+		failure = errors.New("the agent to which the target is assigned did not respond")
+	}
 	if errors.Is(failure, errNodeDown) { // Its up is 0.
 		return targets.Status{Health: targets.HealthDown, Error: failure.Error()}
 	}
@@ -144,6 +150,7 @@ func statusOf(id string, statuses []targets.Status, failure error) targets.Statu
 		unknown.Error = failure.Error()
 		return unknown
 	}
+	id := t.ID()
 	if i := slices.IndexFunc(statuses, func(s targets.Status) bool { return s.ID == id }); i >= 0 {
 		return statuses[i]
 	}

@@ -1,8 +1,6 @@
 package discovery
 
 import (
-	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -13,19 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 )
-
-// A Resource is a kind of object that a [Discovery] needs.
-type Resource string
-
-// The resources, by their names in the API.
-const (
-	Pods            Resource = "pods"
-	Services        Resource = "services"
-	ServiceMonitors Resource = "servicemonitors"
-	PodMonitors     Resource = "podmonitors"
-)
-
-func resources() []Resource { return []Resource{Pods, Services, ServiceMonitors, PodMonitors} }
 
 // A Config holds the settings of a [Discovery].
 type Config struct {
@@ -50,10 +35,13 @@ type Discovery struct {
 	namespaces map[string]*namespace
 	nodes      map[string]*node
 	// counts has the number of targets of each pool that has any.
-	counts map[*monitor.Pool]int
-	keys   map[monitor.KeyRef]*key
-	// watches has an element for each resource that has been listed or has failed.
-	watches map[Resource]watch
+	counts  map[*monitor.Pool]int
+	keys    map[monitor.KeyRef]*key
+	watches watches
+	// remote has the hosts that need an assignment, by their keys. mustAssign is set after a change of them or of the fleet.
+	remote     map[string]*host
+	fleet      Fleet
+	mustAssign bool
 	// initial has the pods of the first lists that remain to be evaluated. It is nil until these are complete, at listedAt.
 	initial  map[*pod]bool
 	listedAt time.Time
@@ -64,17 +52,16 @@ type Discovery struct {
 	revision, everywhere uint64
 }
 
-type watch struct {
-	listed bool
-	err    error
-}
-
 // A namespace holds the objects of one namespace.
 type namespace struct {
-	name     string
-	pods     map[string]*pod
-	services map[string]*monitor.Service
-	objects  map[objectKey]*object
+	name      string
+	pods      map[string]*pod
+	services  map[string]*monitor.Service
+	objects   map[objectKey]*object
+	slices    map[string]*monitor.Slice
+	ingresses map[string]*monitor.Ingress
+	// externals has the hosts without a pod, by name.
+	externals map[string]*host
 
 	// monitors are those of objects, oldest first. bindings are those that may select the namespace's pods.
 	monitors []*monitor.Monitor
@@ -83,8 +70,8 @@ type namespace struct {
 	overfull bool
 
 	// These mark the work that remains.
-	objectsChanged, bindingsChanged bool
-	changedPods                     map[string]bool
+	objectsChanged, bindingsChanged, externalsChanged bool
+	changedPods                                       map[string]bool
 }
 
 type objectKey struct {
@@ -102,19 +89,14 @@ type object struct {
 
 type pod struct {
 	*monitor.Pod
-	results []monitor.Result
-}
-
-type node struct {
-	pods     map[*pod]bool // those with results
-	revision uint64
+	host
 }
 
 // New returns a discovery without objects. It has no targets until [Discovery.Run].
 func New(cfg Config, log *slog.Logger) *Discovery {
 	d := &Discovery{
 		cfg: cfg, log: log, namespaces: map[string]*namespace{}, nodes: map[string]*node{},
-		counts: map[*monitor.Pool]int{}, keys: map[monitor.KeyRef]*key{}, watches: map[Resource]watch{},
+		counts: map[*monitor.Pool]int{}, keys: map[monitor.KeyRef]*key{}, watches: newWatches(), remote: map[string]*host{},
 	}
 	if cfg.ControlPlane {
 		d.builtin = monitor.ControlPlane(&d.cfg.Config)
@@ -131,6 +113,7 @@ func (d *Discovery) namespace(name string) *namespace {
 	if ns == nil {
 		ns = &namespace{
 			name: name, pods: map[string]*pod{}, services: map[string]*monitor.Service{}, objects: map[objectKey]*object{},
+			slices: map[string]*monitor.Slice{}, ingresses: map[string]*monitor.Ingress{}, externals: map[string]*host{},
 			bindingsChanged: true, changedPods: map[string]bool{},
 		}
 		d.namespaces[name] = ns
@@ -153,35 +136,6 @@ func (d *Discovery) Observe(serial uint64) {
 	d.serial = max(d.serial, serial)
 }
 
-// SetWatchError records that the watch of a resource fails, or that it works if err is nil.
-func (d *Discovery) SetWatchError(r Resource, err error) {
-	d.change(func() { d.watches[r] = watch{d.watches[r].listed, err} })
-	if err != nil {
-		d.revised.Notify()
-	}
-}
-
-func (d *Discovery) setListed(r Resource) { d.watches[r] = watch{true, d.watches[r].err} }
-
-// Err returns the reason why the lists must not be sent to agents, or nil. An incomplete or outdated list would end
-// series that another aggregator has begun.
-func (d *Discovery) Err() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, r := range resources() {
-		switch w := d.watches[r]; {
-		case w.err != nil:
-			return fmt.Errorf("the watch of %s fails: %w", r, w.err)
-		case !w.listed:
-			return fmt.Errorf("the API server has not listed the %s yet", r)
-		}
-	}
-	if !d.settled {
-		return errors.New("the monitors have not been evaluated yet")
-	}
-	return nil
-}
-
 // SetPod adds or replaces a pod.
 func (d *Discovery) SetPod(p *monitor.Pod) { d.change(func() { d.setPod(p) }) }
 
@@ -195,8 +149,9 @@ func (d *Discovery) setPod(p *monitor.Pod) {
 		old.Pod = p // It keeps its targets until it is evaluated.
 	default:
 		d.deletePod(ns, p.Name)
-		ns.pods[p.Name] = &pod{Pod: p}
+		ns.pods[p.Name] = &pod{Pod: p, host: host{namespace: p.Namespace, name: p.Name, home: p.Node, created: p.Created}}
 	}
+	ns.notePod(p)
 	ns.changedPods[p.Name] = true
 }
 
@@ -207,7 +162,8 @@ func (d *Discovery) DeletePod(namespace, name string) {
 
 func (d *Discovery) deletePod(ns *namespace, name string) {
 	if p := ns.pods[name]; p != nil {
-		d.setResults(p, nil)
+		d.setResults(&p.host, nil)
+		ns.notePod(p.Pod)
 		delete(ns.pods, name)
 		delete(ns.changedPods, name)
 		delete(d.initial, p)
@@ -229,7 +185,7 @@ func (d *Discovery) ReplacePods(all []*monitor.Pod) {
 				}
 			}
 		}
-		d.setListed(Pods)
+		d.watches.setListed(Pods)
 	})
 }
 
@@ -238,6 +194,9 @@ func (d *Discovery) SetService(s *monitor.Service) { d.change(func() { d.setServ
 
 func (d *Discovery) setService(s *monitor.Service) {
 	ns := d.namespace(s.Namespace)
+	if len(s.Selector) == 0 {
+		s = s.WithSlices(d.slicesOf(ns, s.Name))
+	}
 	if !reflect.DeepEqual(ns.services[s.Name], s) {
 		ns.services[s.Name] = s
 		d.serviceChanged(s)
@@ -274,17 +233,17 @@ func (d *Discovery) ReplaceServices(all []*monitor.Service) {
 				}
 			}
 		}
-		d.setListed(Services)
+		d.watches.setListed(Services)
 	})
 }
 
-// SetMonitor adds or replaces a ServiceMonitor or a PodMonitor.
+// SetMonitor adds or replaces a monitor of any kind.
 func (d *Discovery) SetMonitor(o *monitor.Object) { d.change(func() { d.setMonitor(o) }) }
 
 func (d *Discovery) setMonitor(o *monitor.Object) {
 	ns := d.namespace(o.Namespace)
 	key := objectKey{o.Kind, o.Name}
-	if old := ns.objects[key]; old != nil && old.Spec == o.Spec {
+	if old := ns.objects[key]; old != nil && old.Spec == o.Spec && old.Created.Equal(o.Created) {
 		return
 	}
 	delete(ns.objects, key)
@@ -310,12 +269,9 @@ func (d *Discovery) DeleteMonitor(o *monitor.Object) {
 	})
 }
 
-// ReplaceMonitors replaces all [ServiceMonitors] or all [PodMonitors].
+// ReplaceMonitors replaces all monitors of one of [MonitorKinds].
 func (d *Discovery) ReplaceMonitors(r Resource, all []*monitor.Object) {
-	kind := monitor.ServiceMonitor
-	if r == PodMonitors {
-		kind = monitor.PodMonitor
-	}
+	kind := MonitorKinds()[r]
 	d.change(func() {
 		listed := map[*object]bool{}
 		for _, o := range all {
@@ -330,6 +286,6 @@ func (d *Discovery) ReplaceMonitors(r Resource, all []*monitor.Object) {
 				}
 			}
 		}
-		d.setListed(r)
+		d.watches.setListed(r)
 	})
 }

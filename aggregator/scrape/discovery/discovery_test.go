@@ -136,7 +136,7 @@ func TestMonitorIsExplainedAtEachStep(t *testing.T) {
 		f.SetService(renamed)
 		f.wantReason(pool, `pod shop/a: the Service web has no port named "http"`)
 		f.want("node-1")
-		f.wantReason("builtin/apiserver", "a managed control plane has no pods")
+		f.wantReason("builtin/kube-scheduler", "a managed control plane has no pods")
 	})
 }
 
@@ -311,7 +311,7 @@ func TestLimitsOfATenant(t *testing.T) {
 		for i := range targets.MaxConfinedTargets + 2 {
 			f.SetPod(newPod("bank", fmt.Sprintf("p%03d", i), "web", "node-1"))
 		}
-		f.wantReason("serviceMonitor/bank/first/0", "pod bank/p128 and 1 other: the namespace has more than 128 targets on the pod's node")
+		f.wantReason("serviceMonitor/bank/first/0", "pod bank/p128 and 1 other: the namespace has more than 128 targets on the scraping node")
 		f.wantReason("serviceMonitor/shop/first/0", "")
 
 		for i := range maxMonitors {

@@ -4,7 +4,11 @@
 // turns. So the monitors of a tenant delay neither a watch nor, for long, the targets of other namespaces.
 //
 //	discovery.go  the objects
+//	watches.go    the state of their watches
 //	evaluate.go   from changed objects to the targets of pods
+//	externals.go  the targets without a pod
+//	hosts.go      the node whose list has each pod or address
+//	assign.go     the node for those without an agent of their own
 //	keys.go       the Secrets and ConfigMaps that monitors refer to
 //	list.go       the list of a node
 //	wanted.go     the targets that a node should have, including the refused ones

@@ -51,7 +51,7 @@ func (d *Discovery) Run(ctx context.Context, keys KeyReader) {
 // round gives each namespace with changes a turn. It reports whether work remains.
 func (d *Discovery) round() (more bool) {
 	d.mu.Lock()
-	listed := d.isListed()
+	listed := d.watches.areListed()
 	d.mu.Unlock()
 	// Monitors come first, because the bindings of any namespace may need them.
 	for _, ns := range d.changed(func(ns *namespace) bool { return ns.objectsChanged }) {
@@ -60,6 +60,7 @@ func (d *Discovery) round() (more bool) {
 	changed := d.changed((*namespace).hasWork)
 	for _, ns := range changed {
 		d.guard(ns.name, func() { d.bind(ns) })
+		d.guard(ns.name, func() { d.evaluateExternals(ns) })
 	}
 	if listed {
 		d.markInitial()
@@ -92,23 +93,25 @@ func (d *Discovery) markInitial() {
 func (d *Discovery) endRound() (more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.namespaces, func(_ string, ns *namespace) bool {
-		return len(ns.pods)+len(ns.services)+len(ns.objects)+len(ns.monitors) == 0
-	})
+	maps.DeleteFunc(d.namespaces, func(_ string, ns *namespace) bool { return ns.isEmpty() })
 	for _, ns := range d.namespaces {
 		more = more || ns.hasWork() || ns.objectsChanged
 	}
+	d.assign()
 	if !d.settled && d.initial != nil && len(d.initial) == 0 {
 		d.settled = !d.awaitsKeys() || time.Since(d.listedAt) >= awaitKeys
 	}
 	return more
 }
 
-func (ns *namespace) hasWork() bool { return ns.bindingsChanged || len(ns.changedPods) > 0 }
+// isEmpty reports whether a namespace may be forgotten. That of the control plane has targets without any object of its own.
+func (ns *namespace) isEmpty() bool {
+	objects := len(ns.pods) + len(ns.services) + len(ns.objects) + len(ns.slices) + len(ns.ingresses)
+	return objects+len(ns.monitors)+len(ns.externals) == 0 && ns.name != monitor.SystemNamespace
+}
 
-// isListed reports whether all resources have been listed. The caller holds d.mu.
-func (d *Discovery) isListed() bool {
-	return !slices.ContainsFunc(resources(), func(r Resource) bool { return !d.watches[r].listed })
+func (ns *namespace) hasWork() bool {
+	return ns.bindingsChanged || ns.externalsChanged || len(ns.changedPods) > 0
 }
 
 func (d *Discovery) changed(is func(*namespace) bool) (all []*namespace) {
@@ -186,10 +189,19 @@ func (d *Discovery) monitorsFor(ns *namespace) (all []*monitor.Monitor) {
 // servicesOf returns the Services that may select the pods of a namespace, sorted by name. The caller holds d.mu.
 func (d *Discovery) servicesOf(ns *namespace) []*monitor.Service {
 	all := slices.SortedFunc(maps.Values(ns.services), func(a, b *monitor.Service) int { return cmp.Compare(a.Name, b.Name) })
-	if defaults := d.namespaces["default"]; ns.name == monitor.SystemNamespace && defaults != nil && defaults.services["kubernetes"] != nil {
-		all = append(all, defaults.services["kubernetes"])
+	if s := d.apiServerFor(ns); s != nil {
+		all = append(all, s)
 	}
 	return all
+}
+
+// apiServerFor returns the Service of the API server if its targets belong to a namespace, or else nil. The caller holds d.mu.
+func (d *Discovery) apiServerFor(ns *namespace) *monitor.Service {
+	owner := d.namespaces[monitor.APIServerNamespace]
+	if ns.name != monitor.SystemNamespace || owner == nil {
+		return nil
+	}
+	return owner.services[monitor.APIServerName]
 }
 
 // bind sets the bindings of a namespace if they may have changed, and marks the pods that this concerns.
@@ -200,6 +212,7 @@ func (d *Discovery) bind(ns *namespace) {
 		return
 	}
 	ns.bindingsChanged = false
+	ns.externalsChanged = true
 	before := ns.bindings
 	ns.bindings, ns.overfull = d.bindingsOf(ns)
 	differences := map[monitor.Binding]int{}
@@ -227,7 +240,7 @@ func (d *Discovery) bindingsOf(ns *namespace) (all []monitor.Binding, overfull b
 		var selected []*monitor.Service
 		if m.OfServices() {
 			selected = slices.DeleteFunc(slices.Clone(services), func(s *monitor.Service) bool { return !m.SelectsService(s) })
-		} else if m.Covers(ns.name) {
+		} else if m.OfPods() && m.Covers(ns.name) {
 			selected = []*monitor.Service{nil}
 		}
 		for _, p := range m.Pools {
@@ -255,70 +268,22 @@ func (d *Discovery) evaluatePod(ns *namespace) bool {
 		d.mu.Unlock()
 		return false
 	}
-	object, bindings := p.Pod, ns.bindings
+	object := *p.Pod
+	object.Zone = d.fleet.Node(p.Node).Zone
+	bindings := ns.bindings
 	d.mu.Unlock()
 
 	var results []monitor.Result
-	d.guard(ns.name, func() { results = monitor.TargetsOf(object, bindings) })
+	d.guard(ns.name, func() { results = monitor.TargetsOf(&object, bindings) })
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.initial, p)
 	if ns.pods[object.Name] == p {
-		d.setResults(p, results)
+		d.setResults(&p.host, results)
+		if object.Zone != d.fleet.Node(p.Node).Zone {
+			ns.changedPods[p.Name] = true
+		}
 	}
 	return true
-}
-
-// setResults replaces the results of a pod. The caller holds d.mu.
-func (d *Discovery) setResults(p *pod, results []monitor.Result) {
-	before := p.results
-	p.results = results
-	if slices.EqualFunc(before, results, sameTarget) {
-		return
-	}
-	d.revision++
-	d.revised.Notify()
-	d.count(results, 1) // first, so that the keys of a pool stay
-	d.count(before, -1)
-	n := d.nodes[p.Node]
-	if n == nil {
-		n = &node{pods: map[*pod]bool{}}
-		d.nodes[p.Node] = n
-	}
-	n.revision, n.pods[p] = d.revision, true
-	if len(results) == 0 {
-		delete(n.pods, p)
-	}
-	if len(n.pods) == 0 {
-		delete(d.nodes, p.Node)
-	}
-}
-
-func sameTarget(a, b monitor.Result) bool {
-	return a.Pool == b.Pool && (a.Target == b.Target || a.Target != nil && b.Target != nil && *a.Target == *b.Target)
-}
-
-// count adds to the numbers of the targets of pools. The caller holds d.mu.
-func (d *Discovery) count(results []monitor.Result, by int) {
-	for _, r := range results {
-		if r.Target == nil {
-			continue
-		}
-		exceeded := d.exceedsTargetLimit(r.Pool)
-		d.counts[r.Pool] += by
-		if exceeded != d.exceedsTargetLimit(r.Pool) {
-			d.everywhere = d.revision
-		}
-		switch n := d.counts[r.Pool]; {
-		case n == 0:
-			delete(d.counts, r.Pool)
-		case n == 1 && by > 0:
-			d.wantKeys(r.Pool)
-		}
-	}
-}
-
-func (d *Discovery) exceedsTargetLimit(p *monitor.Pool) bool {
-	return p.Monitor.TargetLimit > 0 && d.counts[p] > p.Monitor.TargetLimit
 }

@@ -152,16 +152,15 @@ func (d *Discovery) setKey(ref monitor.KeyRef, value string, err error) {
 
 // reviseUsersOf changes the revision of each node on which a monitor of a namespace may have targets. The caller holds d.mu.
 func (d *Discovery) reviseUsersOf(namespace string) {
-	d.revision++
-	d.revised.Notify()
+	d.revise(nil)
 	ns := d.namespaces[namespace]
 	if ns == nil || d.cfg.Trusts(namespace) {
 		d.everywhere = d.revision
 		return
 	}
 	for _, p := range ns.pods {
-		if n := d.nodes[p.Node]; n != nil {
-			n.revision = d.revision
+		if p.on != nil {
+			p.on.revision = d.revision
 		}
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -20,8 +22,9 @@ const (
 
 var (
 	errTargetLimit   = errors.New("the endpoint has more targets than the targetLimit")
-	errNodeFull      = fmt.Errorf("the pod's node has more than %d targets, or their settings exceed %d MiB", targets.MaxTargets, maxListWeight>>20)
-	errNamespaceFull = fmt.Errorf("the namespace has more than %d targets on the pod's node, or their settings exceed %d MiB", targets.MaxConfinedTargets, maxConfinedWeight>>20)
+	errUnassigned    = errors.New("no agent can scrape it; check that agents run with --scrape, and update them")
+	errNodeFull      = fmt.Errorf("the scraping node has more than %d targets, or their settings exceed %d MiB", targets.MaxTargets, maxListWeight>>20)
+	errNamespaceFull = fmt.Errorf("the namespace has more than %d targets on the scraping node, or their settings exceed %d MiB", targets.MaxConfinedTargets, maxConfinedWeight>>20)
 )
 
 // A Revision changes whenever the list of a node or its credentials may have changed.
@@ -46,7 +49,16 @@ func (d *Discovery) Revised() <-chan struct{} { return d.revised.Changed() }
 func (d *Discovery) Update(node string) targets.Update {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	u := d.assemble(node, func(*pod, monitor.Result) {})
+	var lastAssigned time.Time
+	u := d.assemble(node, func(h *host, _ monitor.Result) {
+		if h.isAssigned() && h.placed.After(lastAssigned) {
+			lastAssigned = h.placed
+		}
+	})
+	u.Assigns = true
+	if !lastAssigned.IsZero() {
+		u.AssignedFor = time.Since(lastAssigned)
+	}
 	u.Serial = d.serial
 	if len(u.List.Targets) > 0 {
 		u.List.Reserved = d.cfg.Reserved
@@ -54,40 +66,58 @@ func (d *Discovery) Update(node string) targets.Update {
 	return u
 }
 
-// assemble returns the list and the credentials of a node. It calls each with every result of the node's pods. A target
+// assemble returns the list and the credentials of a node. It calls each with every result of the node's hosts. A target
 // that is not in the list has the reason as its error. The caller holds d.mu.
-func (d *Discovery) assemble(name string, each func(*pod, monitor.Result)) targets.Update {
+func (d *Discovery) assemble(name string, each func(*host, monitor.Result)) targets.Update {
 	a := assembly{Discovery: d, confined: map[string]*load{}}
 	a.update = targets.Update{List: &targets.List{Pools: map[string]*targets.Pool{}}, Credentials: map[string]targets.Credentials{}}
-	for _, p := range d.podsOf(name) {
+	for _, h := range d.hostsOf(name) {
 		scrapedBy := map[string]string{} // the first pool of each location
-		for _, r := range p.results {    // Those that yield come last.
+		for _, r := range h.results {    // Those that yield come last.
 			if r.Target != nil {
+				r.Target, r.Err = h.asPlaced(r.Target)
+			}
+			if r.Err == nil {
 				r.Err = a.addOnce(r.Pool, r.Target, scrapedBy)
 			}
-			each(p, r)
+			each(h, r)
 		}
 	}
 	return a.update
 }
 
-// podsOf returns the pods of a node that have results: first those of trusted namespaces, and otherwise by name.
-func (d *Discovery) podsOf(name string) (all []*pod) {
-	if n := d.nodes[name]; n != nil {
-		for p := range n.pods {
-			all = append(all, p)
-		}
+// asPlaced returns one of the host's targets for the list that it is in, and why it cannot be scraped from there.
+func (h *host) asPlaced(t *targets.Target) (*targets.Target, error) {
+	switch {
+	case h.on.name == NoNode:
+		return t, errUnassigned
+	case h.isAssigned() && !t.Remote:
+		remote := *t
+		remote.Remote = true
+		return &remote, remote.Validate()
 	}
-	rank := func(p *pod) int {
-		if d.cfg.Trusts(p.Namespace) {
-			return 0
-		}
-		return 1
+	return t, nil
+}
+
+// hostsOf returns the hosts in the list of a node: its own before the assigned ones, then those of trusted namespaces first,
+// and otherwise by name.
+func (d *Discovery) hostsOf(name string) []*host {
+	n := d.nodes[name]
+	if n == nil {
+		return nil
 	}
-	slices.SortFunc(all, func(a, b *pod) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	rank := func(h *host) (r int) {
+		if h.isAssigned() {
+			r += 2
+		}
+		if !d.cfg.Trusts(h.namespace) {
+			r++
+		}
+		return r
+	}
+	return slices.SortedFunc(maps.Keys(n.hosts), func(a, b *host) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.namespace, b.namespace), cmp.Compare(a.name, b.name), cmp.Compare(a.home, b.home))
 	})
-	return all
 }
 
 // An assembly builds the update of one node within the limits.

@@ -19,16 +19,25 @@ const maxReasons = 5
 type Report struct {
 	// Pools is sorted by name.
 	Pools []*Pool
-	// Targets has those of each node.
-	Targets map[string][]*targets.Target
+	// Targets has those that each node scrapes.
+	Targets map[string][]Target
 	// Problems describe the watches that fail, and the namespaces that exceed a limit.
 	Problems []string
+	// Notes describe the kinds of objects that are not available.
+	Notes []string
+}
+
+// A Target is a target in a [Report].
+type Target struct {
+	*targets.Target
+	// PodNode is the node of its pod, if it has one.
+	PodNode string
 }
 
 // A Pool describes an endpoint of a monitor, or a monitor that is refused as a whole.
 type Pool struct {
 	Name string `json:"scrapePool"`
-	// Kind, Namespace and Monitor identify the monitor. Only ServiceMonitors and PodMonitors have a namespace.
+	// Kind, Namespace and Monitor identify the monitor. Only one with an object has a namespace.
 	Kind      monitor.Kind `json:"kind"`
 	Namespace string       `json:"namespace,omitempty"`
 	Monitor   string       `json:"name"`
@@ -43,13 +52,13 @@ type Pool struct {
 	Notes []string `json:"notes,omitempty"`
 
 	of *monitor.Monitor
-	// without has the pods without a target, by the reason.
-	without map[string]*podCount
+	// without has the hosts without a target, by the reason.
+	without map[string]*hostCount
 	// excludes is set if its ports or rules exclude a pod. That is a mistake only if they exclude all.
 	excludes bool
 }
 
-type podCount struct {
+type hostCount struct {
 	first string
 	n     int
 }
@@ -60,8 +69,11 @@ func (d *Discovery) Report(visible func(namespace string) bool) Report {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := reporter{Discovery: d, visible: visible, pools: map[string]*Pool{}}
-	r.report.Targets = map[string][]*targets.Target{}
+	r.report.Targets = map[string][]Target{}
 	for _, m := range d.builtin {
+		if m.IsSlow() { // Few clusters use them, so they appear only with results.
+			continue
+		}
 		if m.Kind == monitor.Annotation || visible(monitor.SystemNamespace) {
 			r.addMonitor(m)
 		}
@@ -76,11 +88,7 @@ func (d *Discovery) Report(visible func(namespace string) bool) Report {
 			d.assemble(node, r.addResult)
 		}
 	}
-	for _, resource := range resources() {
-		if err := d.watches[resource].err; err != nil {
-			r.report.Problems = append(r.report.Problems, fmt.Sprintf("changes of %s are not seen: %v", resource, err))
-		}
-	}
+	d.watches.describe(&r.report)
 	for _, name := range slices.Sorted(maps.Keys(r.pools)) {
 		r.explain(r.pools[name])
 		r.report.Pools = append(r.report.Pools, r.pools[name])
@@ -89,8 +97,8 @@ func (d *Discovery) Report(visible func(namespace string) bool) Report {
 }
 
 func (n *node) has(visible func(namespace string) bool) bool {
-	for p := range n.pods {
-		if visible(p.Namespace) {
+	for h := range n.hosts {
+		if visible(h.namespace) {
 			return true
 		}
 	}
@@ -131,7 +139,7 @@ func (r *reporter) pool(of *monitor.Pool) *Pool {
 		return p
 	}
 	m := of.Monitor
-	p := &Pool{Name: of.Name, Kind: m.Kind, Namespace: m.Namespace, Monitor: m.Name, Notes: slices.Concat(m.Notes, of.Notes), of: m, without: map[string]*podCount{}}
+	p := &Pool{Name: of.Name, Kind: m.Kind, Namespace: m.Namespace, Monitor: m.Name, Notes: slices.Concat(m.Notes, of.Notes), of: m, without: map[string]*hostCount{}}
 	if of.Err != nil {
 		p.Refused, p.Reasons = true, []string{of.Err.Error()}
 	}
@@ -139,17 +147,16 @@ func (r *reporter) pool(of *monitor.Pool) *Pool {
 	return p
 }
 
-func (r *reporter) addResult(of *pod, result monitor.Result) {
-	if !r.visible(of.Namespace) {
+func (r *reporter) addResult(of *host, result monitor.Result) {
+	if !r.visible(of.namespace) {
 		return
 	}
 	p := r.pool(result.Pool)
+	p.addNote(result.Note)
 	if t := result.Target; result.Err == nil {
 		p.Targets++
-		r.report.Targets[of.Node] = append(r.report.Targets[of.Node], t)
-		if note := result.Pool.NoteOn(t); note != "" && !slices.Contains(p.Notes, note) {
-			p.Notes = append(p.Notes, note)
-		}
+		r.report.Targets[of.on.name] = append(r.report.Targets[of.on.name], Target{t, of.home})
+		p.addNote(result.Pool.NoteOn(t))
 		return
 	}
 	switch {
@@ -159,10 +166,16 @@ func (r *reporter) addResult(of *pod, result monitor.Result) {
 	default:
 		p.Lacking = true
 	}
-	name := of.Namespace + "/" + of.Name
+	name := of.String()
 	why := result.Err.Error()
-	count := cmp.Or(p.without[why], &podCount{first: name})
-	p.without[why] = &podCount{min(count.first, name), count.n + 1}
+	count := cmp.Or(p.without[why], &hostCount{first: name})
+	p.without[why] = &hostCount{min(count.first, name), count.n + 1}
+}
+
+func (p *Pool) addNote(note string) {
+	if note != "" && !slices.Contains(p.Notes, note) {
+		p.Notes = append(p.Notes, note)
+	}
 }
 
 // explain sets the reasons of a pool.
@@ -175,14 +188,14 @@ func (r *reporter) explain(p *Pool) {
 	})
 	for _, why := range reasons[:min(len(reasons), maxReasons)] {
 		count := p.without[why]
-		pods := "pod " + count.first
+		hosts := count.first
 		if count.n > 1 {
-			pods += " and " + obs.Count(count.n-1, "other")
+			hosts += " and " + obs.Count(count.n-1, "other")
 		}
-		p.Reasons = append(p.Reasons, pods+": "+why)
+		p.Reasons = append(p.Reasons, hosts+": "+why)
 	}
 	if len(reasons) > maxReasons {
-		p.Reasons = append(p.Reasons, "some pods have other reasons")
+		p.Reasons = append(p.Reasons, "some have other reasons")
 	}
 	switch {
 	case p.Targets+len(reasons) > 0:

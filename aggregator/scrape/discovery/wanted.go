@@ -13,9 +13,11 @@ type Wanted struct {
 	targets.Outline
 	// ID is empty for a pod whose targets are unknown.
 	ID string
-	// Namespace is that of its pod.
+	// Namespace is that of its pod, or of the object that names it.
 	Namespace string
-	Interval  time.Duration
+	// Host identifies the pod or the address of a remote target, and is otherwise empty.
+	Host     string
+	Interval time.Duration
 	// Refusal is the reason why it is not in the list of its node, or empty.
 	Refusal string
 }
@@ -25,11 +27,14 @@ type Wanted struct {
 func (d *Discovery) Wanted(node string) (all []Wanted) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.assemble(node, func(p *pod, r monitor.Result) {
-		w := Wanted{Namespace: p.Namespace}
+	d.assemble(node, func(h *host, r monitor.Result) {
+		w := Wanted{Namespace: h.namespace}
+		if h.isAssigned() {
+			w.Host = h.key()
+		}
 		switch {
 		case r.ExceedsLimit():
-			w.Outline = targets.OutlineOfPod(p.Namespace, p.Name)
+			w.Outline = targets.OutlineOfPod(h.namespace, h.name)
 			w.Interval = d.cfg.Interval
 		case r.Target == nil, errors.Is(r.Err, monitor.ErrSkipped), errors.Is(r.Err, errTargetLimit):
 			return

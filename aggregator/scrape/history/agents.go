@@ -29,9 +29,10 @@ func (h *History) updateRecords(n *node, now int64) {
 	n.turnover.expire(now)
 	if mayHaveSeries := n.lastScraped != 0; mayHaveSeries {
 		for _, c := range n.turnover.takeNearPause(now) {
-			h.logger.addChange(n.name, c)
+			h.logChange(n, c)
 		}
 	}
+	h.endMoves(n)
 	unscraped := downSince != 0 || now-n.lastScraped >= restartWithin
 	if !unscraped && !n.needsReview {
 		return
@@ -50,6 +51,31 @@ func (h *History) updateRecords(n *node, now int64) {
 		}
 		n.needsReview = n.needsReview || t.Refused || e.record.exists()
 	}
+}
+
+func (h *History) logChange(n *node, c change) {
+	var r record
+	h.logger.beginChange(&r, n.name, c)
+	if c.Moved && r.exists() {
+		n.moves = append(n.moves, r)
+	} else {
+		h.logger.end(&r)
+	}
+}
+
+// endMoves ends the records of moves, unless the node is up and lacks its agent.
+func (h *History) endMoves(n *node) {
+	if len(n.moves) == 0 {
+		return
+	}
+	_, _, exists := h.cfg.Objects.Current(state.KindNode, "", n.name)
+	if exists && !n.hasAgent && !n.down.exists() {
+		return
+	}
+	for i := range n.moves {
+		h.logger.end(&n.moves[i])
+	}
+	n.moves = nil
 }
 
 // noteAgent records that hasAgent has applied in a second.

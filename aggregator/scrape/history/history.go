@@ -28,8 +28,6 @@ const (
 	restartWithin = 30
 	// initialStatus is how soon after its creation a Node gets its first condition Ready, in seconds.
 	initialStatus = 60
-	// deliveredWithin is how soon a running agent has a new target.
-	deliveredWithin = 2 * time.Second
 )
 
 // Discovery lists the targets of each node. *discovery.Discovery implements it.
@@ -38,6 +36,7 @@ type Discovery interface {
 	Err() error
 	Revision(node string) discovery.Revision
 	Wanted(node string) []discovery.Wanted
+	AssignedTo(host string) (node string)
 }
 
 // Objects has the current objects of the cluster. *changelog.Recorder implements it.
@@ -72,6 +71,8 @@ type Target struct {
 	FirstScrape int64
 	// Refused is set if the target was in no agent's list.
 	Refused bool
+	// Remote is set if it was only assigned to the node.
+	Remote bool
 	// Why is the reason why it was not scraped, if that is known.
 	Why string
 }
@@ -101,7 +102,10 @@ type node struct {
 	// needsReview is set if a target is refused or has a record.
 	needsReview bool
 	down        record
-	turnover    turnover
+	// moves has the records of the targets that have moved away. They last while the node only lacks its agent, because
+	// the stored series would suggest that all that time is missing.
+	moves    []record
+	turnover turnover
 }
 
 type targetKey struct {
@@ -113,6 +117,7 @@ type targetKey struct {
 type entry struct {
 	Target
 	namespace string // of the pod
+	host      string // see [discovery.Wanted.Host]
 	record    record
 }
 
@@ -171,7 +176,7 @@ func (n *node) awaitsRecord() bool {
 
 // update brings all nodes up to date. Only its goroutine changes them, so it needs no lock to read them.
 func (h *History) update(now int64) {
-	names := h.cfg.Objects.Nodes()
+	names := append([]string{AnyNode}, h.cfg.Objects.Nodes()...)
 	for _, name := range names {
 		if h.nodes[name] == nil {
 			h.locked(func() { h.nodes[name] = &node{name: name} })
@@ -190,7 +195,7 @@ func (h *History) update(now int64) {
 		}
 		maps.DeleteFunc(h.nodes, func(name string, n *node) bool {
 			n.ended = slices.DeleteFunc(n.ended, func(t Target) bool { return t.To < now-recentFor })
-			if len(n.current)+len(n.ended) > 0 || n.down.exists() {
+			if len(n.current)+len(n.ended)+len(n.moves) > 0 || n.down.exists() {
 				return false
 			}
 			_, exists := slices.BinarySearch(names, name)
@@ -223,7 +228,7 @@ func (h *History) updateTargets(n *node, now int64) {
 	if h.since == 0 {
 		n.turnover.lastPause = now // An update replaces agents and aggregators together.
 	} else {
-		n.turnover.note(n.current, current, now)
+		n.turnover.note(n.current, current, now, func(e *entry) bool { return h.hasMoved(n, e) })
 	}
 	var ended []Target
 	for key, e := range n.current {
@@ -249,6 +254,15 @@ func (h *History) updateTargets(n *node, now int64) {
 	})
 }
 
+// hasMoved reports whether a removed target is now assigned to another node.
+func (h *History) hasMoved(from *node, e *entry) bool {
+	if !e.Remote {
+		return false
+	}
+	to := h.cfg.Discovery.AssignedTo(e.host)
+	return to != discovery.NoNode && to != from.name
+}
+
 // logRemoval ends the record of a removed target. If its node has just lost its agent, the target gets a record first: the
 // node may turn out to be down, and up is then 0 until now.
 func (h *History) logRemoval(n *node, e *entry) {
@@ -262,18 +276,19 @@ func (h *History) logRemoval(n *node, e *entry) {
 
 func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	t := Target{Period: period.Period{From: now, To: forever}, Outline: w.Outline, Interval: w.Interval, Refused: w.Refusal != "", Why: w.Refusal}
+	t.Remote = w.Host != ""
 	t.FirstScrape = now
 	// A new target is due within an interval. One that has only changed, or that precedes this process, is overdue at once.
 	switch {
 	case h.since == 0:
 		t.From -= seconds(t.Interval + eval.Grace)
 		t.FirstScrape = t.From
-	case n.had(w.Outline):
+	case n.had(w.Outline), t.Remote && t.Refused: // The latter may have moved here.
 		t.From -= seconds(t.Interval)
 	case !t.Refused:
-		t.FirstScrape = targets.NextScrape(w.ID, w.Interval, time.Unix(now, 0).Add(deliveredWithin)).Unix() + 1
+		t.FirstScrape = targets.NextScrape(w.ID, w.Interval, time.Unix(now, 0).Add(targets.DeliveredWithin)).Unix() + 1
 	}
-	return &entry{Target: t, namespace: w.Namespace}
+	return &entry{Target: t, namespace: w.Namespace, host: w.Host}
 }
 
 // had reports whether the node had a target with the same labels at the last update. For the outline of a pod, any

@@ -40,8 +40,15 @@ func withCluster(t *testing.T, test func(*cluster)) {
 func (c *cluster) Err() error                         { return c.watch }
 func (c *cluster) Settled() bool                      { return true }
 func (c *cluster) Revision(string) discovery.Revision { return discovery.Revision{} }
-func (c *cluster) Wanted(string) []discovery.Wanted   { return c.wanted }
+func (c *cluster) AssignedTo(string) string           { return discovery.NoNode }
 func (c *cluster) Nodes() []string                    { return []string{"node-1"} }
+
+func (c *cluster) Wanted(node string) []discovery.Wanted {
+	if node == discovery.NoNode {
+		return nil
+	}
+	return c.wanted
+}
 
 func (c *cluster) Current(state.Kind, string, string) (state.Ref, *state.Object, bool) {
 	return state.Ref{}, &state.Object{Created: c.epoch, Node: &state.Node{Conditions: []state.Condition{c.ready}}}, true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -22,6 +23,8 @@ const (
 	whyTooMany = "the namespace has too many targets that are not scraped to list them; see kubectl rollcall targets"
 	// maxChanges limits the changes of a namespace's targets that are logged in an hour, so that they displace no other records.
 	maxChanges = 500
+	// maxMoves is the further room for moves. It suffices for two full nodes.
+	maxMoves = 2 * targets.MaxTargets
 	// shortBreak is the longest time between two aggregators' records that counts as recorded, in seconds.
 	shortBreak = 60
 )
@@ -85,16 +88,18 @@ func (l *logger) beginDown(r *record, node string, since int64) {
 	l.begin(r, "", labels.EmptyLabels(), &state.Unscraped{Node: node, Since: since, Down: true})
 }
 
-// addChange records that a target was added to a node, or removed. It must follow the first commit.
-func (l *logger) addChange(node string, c change) {
-	if l.changes[c.namespace] == maxChanges {
+// beginChange records that a target was added to a node, or removed. It must follow the first commit.
+func (l *logger) beginChange(r *record, node string, c change) {
+	limit := maxChanges
+	if c.Moved {
+		limit += maxMoves
+	}
+	if l.changes[c.namespace] >= limit {
 		return
 	}
 	l.changes[c.namespace]++
-	u := &state.Unscraped{Node: node, Since: c.At, Instance: uint64(c.Instance), Removed: c.Removed, Interval: seconds(c.Interval)}
-	var r record
-	l.begin(&r, c.namespace, labels.EmptyLabels(), u)
-	l.end(&r)
+	u := &state.Unscraped{Node: node, Since: c.At, Instance: uint64(c.Instance), Removed: c.Removed, Moved: c.Moved, Interval: seconds(c.Interval)}
+	l.begin(r, c.namespace, labels.EmptyLabels(), u)
 }
 
 // keepTarget records that a target of a pod in a namespace is not scraped, unless r already says so.
@@ -109,7 +114,7 @@ func (l *logger) keepTarget(r *record, node, namespace string, t Target) {
 	}
 	u := &state.Unscraped{
 		Node: node, Since: t.From, FirstScrape: t.FirstScrape, Interval: seconds(t.Interval),
-		Fixed: string(t.Fixed), Refused: t.Refused, Why: t.Why,
+		Fixed: string(t.Fixed), Refused: t.Refused, Remote: t.Remote, Why: t.Why,
 	}
 	l.begin(r, namespace, t.Labels, u)
 	r.counted = true
@@ -157,8 +162,8 @@ func (l *logger) commit(now int64) {
 	}
 }
 
-// AnyNode is the node of a record that stands for the targets of a whole namespace.
-const AnyNode = ""
+// AnyNode is the node of a record that stands for the targets of a whole namespace, or for one that no agent was assigned.
+const AnyNode = discovery.NoNode
 
 // Records holds the part of the log that concerns a period.
 type Records struct {
@@ -190,7 +195,7 @@ func (h *History) Read(p period.Period) Records {
 		interval := time.Duration(u.Interval) * time.Second
 		if u.Instance != 0 {
 			if u.Since < p.To+seconds(labelled.ScrapedLifetime) { // A later addition shows that the period lacks nothing.
-				c := eval.TargetChange{Instance: targets.Instance(u.Instance), At: u.Since, Removed: u.Removed, Interval: interval}
+				c := eval.TargetChange{Instance: targets.Instance(u.Instance), At: u.Since, Removed: u.Removed, Moved: u.Moved, Interval: interval}
 				all.Changes[u.Node] = append(all.Changes[u.Node], c)
 			}
 			continue
@@ -210,7 +215,7 @@ func (h *History) Read(p period.Period) Records {
 			b.Add(pair[0], pair[1])
 		}
 		outline := targets.Outline{Labels: b.Labels(), Fixed: targets.Fixed(u.Fixed)}
-		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Why: u.Why}
+		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Remote: u.Remote, Why: u.Why}
 		first.note(u.Node, t, log.Histories[i].Versions[0].At)
 		if t.From < p.To {
 			all.Targets[u.Node] = append(all.Targets[u.Node], t)

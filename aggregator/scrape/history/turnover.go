@@ -15,7 +15,7 @@ const nearPause = 90
 // series show the others.
 type turnover struct {
 	changes []change
-	// lastPause is the last second in which the node had no agent, or 0.
+	// lastPause is the last second in which the node had no agent or a target moved away, or 0.
 	lastPause int64
 }
 
@@ -25,12 +25,15 @@ type change struct {
 }
 
 // note adds the differences between two versions of the node's targets.
-func (t *turnover) note(before, after map[targetKey]*entry, now int64) {
+func (t *turnover) note(before, after map[targetKey]*entry, now int64, hasMoved func(*entry) bool) {
 	add := func(of, notIn map[targets.Instance]*entry, removed bool) {
 		for instance, e := range of {
 			if notIn[instance] == nil && len(t.changes) < eval.MaxTargetChanges {
-				c := eval.TargetChange{Instance: instance, At: now, Removed: removed, Interval: e.Interval}
+				c := eval.TargetChange{Instance: instance, At: now, Removed: removed, Interval: e.Interval, Moved: removed && hasMoved(e)}
 				t.changes = append(t.changes, change{c, e.namespace})
+				if c.Moved { // The node may be gone already, although gossip has not noticed.
+					t.lastPause = now
+				}
 			}
 		}
 	}

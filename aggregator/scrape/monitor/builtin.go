@@ -3,23 +3,45 @@ package monitor
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-const scrapeAnnotation = "prometheus.io/scrape"
+const (
+	scrapeAnnotation = "prometheus.io/scrape"
+	// slowSuffix ends the annotation and the jobs of the targets with slowInterval and slowTimeout.
+	slowSuffix                = "-slow"
+	slowInterval, slowTimeout = 5 * time.Minute, 30 * time.Second
+)
 
 // Annotations returns the monitors of the pods and the Services with the annotation prometheus.io/scrape. Their jobs and
 // labels are those of the Helm chart prometheus.
 func Annotations(cfg *Config) []*Monitor {
-	return []*Monitor{annotated(cfg, "kubernetes-pods", "pod"), annotated(cfg, "kubernetes-service-endpoints", "service")}
+	const pods, services = "kubernetes-pods", "kubernetes-service-endpoints"
+	return []*Monitor{
+		annotated(cfg, pods, ofPods), annotated(cfg, services, ofServices),
+		annotated(cfg, pods+slowSuffix, ofPods), annotated(cfg, services+slowSuffix, ofServices),
+	}
 }
 
-// annotated returns the monitor of one kind of object, as it is named in the labels __meta_kubernetes_*.
-func annotated(cfg *Config, job, object string) *Monitor {
-	m := &Monitor{Kind: Annotation, Name: job, cfg: cfg, trusted: true, ofServices: object == "service"}
-	m.selects = func(_, annotations Map) bool { return annotations.Get(scrapeAnnotation) == "true" }
+// IsSlow reports whether the monitor is one of those for the annotation prometheus.io/scrape-slow.
+func (m *Monitor) IsSlow() bool { return m.Kind == Annotation && strings.HasSuffix(m.Name, slowSuffix) }
+
+// annotated returns the monitor of one kind of object.
+func annotated(cfg *Config, job string, of subject) *Monitor {
+	m := &Monitor{Kind: Annotation, Name: job, cfg: cfg, trusted: true, subject: of}
+	m.selects = func(_, annotations Map) bool {
+		if annotations.Get(scrapeAnnotation+slowSuffix) == "true" || annotations.Get(scrapeAnnotation+"_slow") == "true" {
+			return m.IsSlow()
+		}
+		return annotations.Get(scrapeAnnotation) == "true" && !m.IsSlow()
+	}
+	object := "pod"
+	if of == ofServices {
+		object = "service"
+	}
 	annotation := metaPrefix + object + "_annotation_prometheus_io_"
 	rules := []targets.Rule{
 		{SourceLabels: []string{annotation + "scheme"}, Regex: "(https?)", TargetLabel: schemeLabel},
@@ -33,6 +55,10 @@ func annotated(cfg *Config, job, object string) *Monitor {
 	}
 	p := builtinPool(m, "http", rules, nil)
 	p.settings.HonorLabels = true
+	if m.IsSlow() {
+		p.interval = slowInterval
+		p.timeout = slowTimeout
+	}
 	return m
 }
 
@@ -128,6 +154,5 @@ func fewerBuckets() targets.Rule {
 	}
 }
 
-func isAPIServer(p *Pod) bool {
-	return p.Namespace == SystemNamespace && p.Labels.Get("component") == "kube-apiserver"
-}
+// isOfAPIServer reports whether m is the built-in monitor of the API server.
+func (m *Monitor) isOfAPIServer() bool { return m.Kind == Builtin && m.Name == targets.APIServer }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/alecthomas/units"
 	prommodel "github.com/prometheus/common/model"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -22,6 +25,8 @@ const (
 	maxCompilation = 8 << 20
 	// compilationPerByte converts it to [Monitor.Weight], so that the monitors of a namespace take less than a second.
 	compilationPerByte = 16
+	// maxPortPattern limits a regular expression for the name of a port, in bytes.
+	maxPortPattern = 256
 )
 
 // An endpoint holds the settings of a pool that determine its targets.
@@ -29,6 +34,8 @@ type endpoint struct {
 	// port is the name of a Service's port or, for a pod, of a container's. containerPort selects the latter.
 	port          string
 	containerPort nameOrNumber
+	// portPattern is the name of either as a regular expression, if it is not plain.
+	portPattern *regexp.Regexp
 	// label is the value of the label endpoint.
 	label string
 	// fixedPort, if not 0, is the only port, whether or not a container declares it.
@@ -39,21 +46,30 @@ type endpoint struct {
 	interval, timeout time.Duration
 	relabeler         targets.Relabeler
 	relabels          bool
+	// sourceLabels are those of its relabelings. readsZone is set if they may depend on a pod's zone.
+	sourceLabels []string
+	readsZone    bool
 }
 
 // parse sets the pool from an endpoint of a monitor.
-func (p *Pool) parse(of *spec, text []byte) error {
+func (p *Pool) parse(of *commonSpec, text []byte) error {
 	e, err := decode[endpointSpec](text)
 	if err != nil {
 		return err
 	}
+	p.Weight = len(text)
+	return p.set(of, &e)
+}
+
+// set is like parse for a decoded endpoint.
+func (p *Pool) set(of *commonSpec, e *endpointSpec) error {
 	if e.FilterRunning != nil && !*e.FilterRunning {
 		return errors.New("filterRunning: false is not supported, because another pod may have the address of a finished one")
 	}
 	if e.ProxyFromEnvironment {
 		return errors.New("proxies are not supported; remove proxyFromEnvironment")
 	}
-	p.setPort(&e)
+	p.setPort(e)
 	p.scheme = strings.ToLower(cmp.Or(e.Scheme, "http"))
 	p.path = cmp.Or(e.Path, "/metrics")
 	p.params = e.Params
@@ -64,8 +80,9 @@ func (p *Pool) parse(of *spec, text []byte) error {
 		TrackTimestampsStaleness: e.TrackTimestampsStaleness,
 		FollowRedirects:          e.FollowRedirects == nil || *e.FollowRedirects,
 	}
-	p.Weight = len(text)
-	return cmp.Or(p.setTimes(&e), p.setRules(e.Relabelings, e.MetricRelabelings), p.setLimits(of), p.setAuth(&e))
+	return cmp.Or(
+		p.compilePort(), p.setTimes(e), p.setRules(e.Relabelings, e.MetricRelabelings), p.setLimits(of), p.setFormats(of, e.escaping), p.setAuth(e),
+	)
 }
 
 func (p *Pool) setPort(e *endpointSpec) {
@@ -78,6 +95,29 @@ func (p *Pool) setPort(e *endpointSpec) {
 		p.containerPort, p.label = e.TargetPort, e.TargetPort.String()
 	}
 }
+
+// compilePort compiles the name of the port, which the operator reads as a regular expression.
+func (p *Pool) compilePort() error {
+	name := cmp.Or(p.port, p.containerPort.Name)
+	if name == regexp.QuoteMeta(name) {
+		return nil
+	}
+	if len(name) > maxPortPattern {
+		return fmt.Errorf("the name of the port exceeds %d characters", maxPortPattern)
+	}
+	parsed, err := syntax.Parse(name, syntax.Perl)
+	if err != nil {
+		return fmt.Errorf("port: %w", err)
+	}
+	if model.PatternSize(parsed) > 2*maxPortPattern {
+		return errors.New("the name of the port has too many repetitions")
+	}
+	p.portPattern, err = regexp.Compile("^(?:" + name + ")$")
+	return err
+}
+
+// DependsOnZone reports whether the pool's targets may change with [Pod.Zone].
+func (p *Pool) DependsOnZone() bool { return p.readsZone }
 
 func (p *Pool) setTimes(e *endpointSpec) (err error) {
 	p.interval, err = parseDuration("interval", e.Interval, p.Monitor.cfg.Interval)
@@ -127,6 +167,11 @@ func (p *Pool) setRules(ofTargets, ofMetrics []targets.Rule) (err error) {
 		return fmt.Errorf("relabelings: %w", err)
 	}
 	p.relabels = len(ofTargets) > 0
+	for _, rule := range ofTargets {
+		p.sourceLabels = append(p.sourceLabels, rule.SourceLabels...)
+		mapsLabels := strings.EqualFold(rule.Action, "labelmap") && !strings.Contains(rule.Regex, "_label") && !strings.Contains(rule.Regex, "_annotation")
+		p.readsZone = p.readsZone || mapsLabels || slices.Contains(rule.SourceLabels, metaPrefix+zoneLabel)
+	}
 	compiled, err := targets.NewRelabeler(ofMetrics, limited)
 	if err != nil {
 		return fmt.Errorf("metricRelabelings: %w", err)
@@ -136,7 +181,7 @@ func (p *Pool) setRules(ofTargets, ofMetrics []targets.Rule) (err error) {
 	return nil
 }
 
-func (p *Pool) setLimits(s *spec) error {
+func (p *Pool) setLimits(s *commonSpec) error {
 	body, err := units.ParseBase2Bytes(cmp.Or(s.BodySizeLimit, "0"))
 	if err != nil {
 		return fmt.Errorf("bodySizeLimit: %.64q is not a size such as 10MB", s.BodySizeLimit)

@@ -32,7 +32,7 @@ func (c *Config) Trusts(namespace string) bool {
 	return namespace == SystemNamespace || slices.Contains(c.Trusted, namespace)
 }
 
-// A Monitor selects Services or pods, and has a pool for each of its endpoints. It is immutable.
+// A Monitor selects Services, pods or Ingresses, or lists addresses. It has a pool for each of its endpoints. It is immutable.
 type Monitor struct {
 	Kind            Kind
 	Namespace, Name string
@@ -50,17 +50,34 @@ type Monitor struct {
 	trusted bool
 	// namespaces are those in which it selects. Nil means all.
 	namespaces []string
-	// ofServices is set if selects applies to Services. Otherwise it applies to pods.
-	ofServices bool
-	selects    func(labels, annotations Map) bool
-	selector   string // for messages
+	// subject is what selects applies to.
+	subject  subject
+	selects  func(labels, annotations Map) bool
+	selector string // for messages
 
 	// patterns adds up the patterns of all rules while the monitor is parsed.
 	patterns expression.Size
 
 	jobLabel                      string
 	targetLabels, podTargetLabels []string
+	// keepsLeaving is set if its Services keep the pods that are being deleted, as their EndpointSlices do.
+	keepsLeaving bool
+
+	// These are set for a Probe or a ScrapeConfig. prober is the address of a Probe's exporter.
+	created     time.Time
+	job, prober string
+	static      []staticGroup
 }
+
+// A subject is what a monitor selects.
+type subject int
+
+const (
+	ofPods subject = iota
+	ofServices
+	ofIngresses
+	ofAddresses
+)
 
 // Refused returns the monitor of an object that is not even parsed.
 func Refused(o *Object, why error) *Monitor {
@@ -80,25 +97,29 @@ func (m *Monitor) parse(o *Object) error {
 	if o.Spec == "" {
 		return fmt.Errorf("its specification exceeds %d KiB, or those of its namespace are too large", MaxSpec>>10)
 	}
+	if o.Kind == Probe || o.Kind == ScrapeConfig {
+		return m.parseExternal(o)
+	}
 	s, err := decode[spec]([]byte(o.Spec))
 	if err != nil {
 		return err
 	}
-	m.ofServices = o.Kind == ServiceMonitor
+	m.keepsLeaving = s.ServiceDiscoveryRole == "EndpointSlice"
 	endpoints := s.PodMetricsEndpoints
-	if m.ofServices {
+	if o.Kind == ServiceMonitor {
+		m.subject = ofServices
 		endpoints = s.Endpoints
 	}
 	if err := m.check(&s, len(endpoints)); err != nil {
 		return err
 	}
-	if err := errors.Join(m.setNamespaces(&s), m.setSelector(&s.Selector)); err != nil {
+	if err := errors.Join(m.setNamespaces(&s.selectionSpec), m.setSelector(&s.Selector)); err != nil {
 		return err
 	}
 	m.jobLabel, m.targetLabels, m.podTargetLabels, m.TargetLimit = s.JobLabel, s.TargetLabels, s.PodTargetLabels, s.TargetLimit
 	for i, text := range endpoints {
 		p := &Pool{Monitor: m, Name: fmt.Sprintf("%s/%d", m.PoolPrefix(), i)}
-		p.Err = p.parse(&s, text)
+		p.Err = p.parse(&s.commonSpec, text)
 		m.Pools = append(m.Pools, p)
 		m.Weight += p.Weight + p.relabeler.Bytes()
 	}
@@ -113,24 +134,19 @@ func (m *Monitor) PoolPrefix() string {
 
 // check refuses the values that Rollcall does not support.
 func (m *Monitor) check(s *spec, endpoints int) error {
-	isText := func(protocol string) bool { return strings.Contains(protocol, "Text") }
 	labels := max(len(s.Selector.MatchLabels)+len(s.Selector.MatchExpressions), len(s.TargetLabels), len(s.PodTargetLabels))
 	switch {
 	case endpoints == 0:
 		return errors.New("it has no endpoints")
 	case s.AttachMetadata.Node:
-		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name")
-	case s.ScrapeNativeHistograms || s.ConvertToNHCB:
-		return errors.New("native histograms are not supported; remove scrapeNativeHistograms and convertClassicHistogramsToNHCB")
-	case len(s.ScrapeProtocols) > 0 && !slices.ContainsFunc(s.ScrapeProtocols, isText):
-		return errors.New("only the text formats are supported; add one to scrapeProtocols")
+		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name, and __meta_kubernetes_endpointslice_endpoint_zone its zone")
 	case !m.trusted && (endpoints > maxEndpoints || labels > maxLabels):
 		return fmt.Errorf("a monitor of an untrusted namespace may have %d endpoints, and %d labels in its selector or in a list", maxEndpoints, maxLabels)
 	}
-	return nil
+	return s.checkFormats()
 }
 
-func (m *Monitor) setNamespaces(s *spec) error {
+func (m *Monitor) setNamespaces(s *selectionSpec) error {
 	wanted := s.NamespaceSelector
 	m.namespaces = []string{m.Namespace}
 	const confined = "the namespace %s is not trusted, so its monitors select only there; see alerts.trustedNamespaces"
@@ -185,14 +201,17 @@ func (m *Monitor) CoversOnly(among func(namespace string) bool) bool {
 }
 
 // OfServices reports whether the monitor selects Services, and only through them pods.
-func (m *Monitor) OfServices() bool { return m.ofServices }
+func (m *Monitor) OfServices() bool { return m.subject == ofServices }
+
+// OfPods reports whether the monitor selects pods directly.
+func (m *Monitor) OfPods() bool { return m.subject == ofPods }
 
 // SelectsService reports whether the monitor selects a Service.
 func (m *Monitor) SelectsService(s *Service) bool {
 	if s.IsAPIServer() && (!m.trusted || m.Kind == Annotation) { // A tenant of its namespace may annotate it.
 		return false
 	}
-	return m.ofServices && m.Covers(s.Namespace) && m.selects(s.Labels, s.Annotations)
+	return m.OfServices() && m.Covers(s.Namespace) && m.selects(s.Labels, s.Annotations)
 }
 
 // Yields reports whether the monitor's targets give way to others with the same address and path.
@@ -205,20 +224,24 @@ func (m *Monitor) WhyNoPods(s *Service) error {
 		where = fmt.Sprintf("%.200s", strings.Join(m.namespaces, ", "))
 	}
 	switch {
+	case m.isOfAPIServer(), s != nil && s.IsAPIServer():
+		return errors.New("the API server has no pod in " + SystemNamespace + ", and no address of the Service kubernetes is known")
 	case m.Kind == Builtin:
 		return fmt.Errorf("no pod in %s has the labels %s; a managed control plane has no pods", SystemNamespace, m.selector)
 	case m.Kind == Annotation && s == nil:
 		return errors.New("nothing has the annotation " + scrapeAnnotation + "=true")
-	case !m.ofServices:
+	case m.subject == ofAddresses:
+		return errors.New("it lists no targets")
+	case m.subject == ofIngresses:
+		return fmt.Errorf("no Ingress with rules in %s matches the selector %q", where, m.selector)
+	case m.OfPods():
 		return fmt.Errorf("no pod with an address in %s matches the selector %q", where, m.selector)
 	case s == nil:
 		return fmt.Errorf("no Service in %s matches the selector %q; it must match the labels of the Service, not those of its pods", where, m.selector)
-	case s.IsAPIServer():
-		return errors.New("the API server does not run as a pod in " + SystemNamespace + ", as in a managed cluster")
-	case len(s.Selector) == 0 && (s.Labels.Get("k8s-app") == "kubelet" || strings.HasSuffix(s.Name, "kubelet")):
+	case s.isKubelets():
 		return fmt.Errorf("%w, because Rollcall reads the kubelets itself", ErrSkipped)
 	case len(s.Selector) == 0:
-		return fmt.Errorf("the Service %s has no selector, and only pods can be scraped", s.Name)
+		return fmt.Errorf("the Service %s has no selector, and no EndpointSlice with an address", s.Name)
 	}
 	return fmt.Errorf("the Service %s selects no pod with an address", s.Name)
 }

@@ -28,10 +28,10 @@ func testService() *Service {
 	return &Service{
 		Namespace: "shop", Name: "web", Labels: MapOf(map[string]string{"app": "web", "team.example/name": "sales"}), Selector: map[string]string{"app": "web"},
 		Ports: []ServicePort{
-			{Port{"web", 80, "TCP"}, Port{Number: 8080}},
-			{Port{"metrics", 9000, "TCP"}, Port{Name: "prom"}},
-			{Port{"undeclared", 1, "TCP"}, Port{Number: 7000}},
-			{Port{"broken", 2, "TCP"}, Port{Name: "nowhere"}},
+			{Port: Port{"web", 80, "TCP"}, Target: Port{Number: 8080}},
+			{Port: Port{"metrics", 9000, "TCP"}, Target: Port{Name: "prom"}},
+			{Port: Port{"undeclared", 1, "TCP"}, Target: Port{Number: 7000}},
+			{Port: Port{"broken", 2, "TCP"}, Target: Port{Name: "nowhere"}},
 		},
 	}
 }
@@ -68,6 +68,9 @@ func describe(pod *Pod, service *Service, monitors ...*Monitor) string {
 		}
 	}
 	for _, r := range TargetsOf(pod, bindings) {
+		if r.Note != "" {
+			lines = append(lines, r.Note)
+		}
 		if t := r.Target; t != nil {
 			lines = append(lines, fmt.Sprintf("%s %v every %v in %v, confined %t, token %t", t.URL, t.Labels, t.Interval, t.Timeout, t.Confined, t.Token))
 		} else {
@@ -106,10 +109,15 @@ func TestServiceMonitor(t *testing.T) {
 			`endpoints: [{port: web, relabelings: [{sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: node}, {action: labelmap, regex: __meta_kubernetes_service_label_(team.+)}, {targetLabel: __param_x, replacement: "y"}]}]`,
 			`/metrics?x=y {container="app", endpoint="web", instance="10.0.0.1:8080", job="web", namespace="shop", node="node-1", pod="web-1", service="web", team_example_name="sales"}`,
 		},
-		"several ports": {`endpoints: [{port: "other|metrics"}]`, "http://10.0.0.1:9090/metrics"},
-		"dropped":       {`endpoints: [{port: web, relabelings: [{action: drop, sourceLabels: [__meta_kubernetes_endpoint_ready], regex: "true"}]}]`, "drop the target"},
-		"empty fields":  {`{scrapeClass: "", endpoints: [{port: web, proxyUrl: "", oauth2: {}, bearerTokenSecret: {key: ""}, relabelings: null}]}`, "http://10.0.0.1:8080/metrics"},
-		"expressions":   {`{selector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}, endpoints: [{port: web}]}`, ""},
+		"pattern":                   {`endpoints: [{port: "metr.*"}]`, `http://10.0.0.1:9090/metrics {container="exporter", endpoint="metr.*"`},
+		"pattern of targetPort":     {`endpoints: [{targetPort: "pr.m"}]`, "http://10.0.0.1:9090/metrics"},
+		"invalid pattern":           {`endpoints: [{port: "("}]`, "refused: port: "},
+		"label of the slice's name": {`endpoints: [{port: web, relabelings: [{action: keep, sourceLabels: [__meta_kubernetes_endpointslice_name], regex: "web-.*"}]}]`, "__meta_kubernetes_endpointslice_name is empty"},
+		"other namespace":           {`endpoints: [{port: web, relabelings: [{targetLabel: namespace, replacement: bank}]}]`, "cannot change the label namespace"},
+		"several ports":             {`endpoints: [{port: "other|metrics"}]`, "http://10.0.0.1:9090/metrics"},
+		"dropped":                   {`endpoints: [{port: web, relabelings: [{action: drop, sourceLabels: [__meta_kubernetes_endpoint_ready], regex: "true"}]}]`, "drop the target"},
+		"empty fields":              {`{scrapeClass: "", endpoints: [{port: web, proxyUrl: "", oauth2: {}, bearerTokenSecret: {key: ""}, relabelings: null}]}`, "http://10.0.0.1:8080/metrics"},
+		"expressions":               {`{selector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}, endpoints: [{port: web}]}`, ""},
 
 		"port of the pod": {`endpoints: [{port: prom}]`, `the Service web has no port named "prom"; it has web (80), metrics (9000)`},
 		"port to nowhere": {`endpoints: [{port: broken}]`, `leads to "nowhere", but no container declares that name`},
@@ -272,7 +280,7 @@ func TestControlPlane(t *testing.T) {
 	imitation.Namespace = "shop"
 	wantPart(t, describe(imitation, nil, ControlPlane(testConfig)...), "")
 
-	kubernetes := &Service{Namespace: "default", Name: "kubernetes", Labels: MapOf(map[string]string{"component": "apiserver"}), Ports: []ServicePort{{Port{"https", 443, "TCP"}, Port{Number: 6443}}}}
+	kubernetes := &Service{Namespace: "default", Name: "kubernetes", Labels: MapOf(map[string]string{"component": "apiserver"}), Ports: []ServicePort{{Port: Port{"https", 443, "TCP"}, Target: Port{Number: 6443}}}}
 	const spec = `{jobLabel: component, namespaceSelector: {matchNames: [default]}, endpoints: [{port: https, scheme: https}]}`
 	wantPart(t, describe(static("kube-apiserver"), kubernetes, parse(t, ServiceMonitor, "monitoring", spec)),
 		`{endpoint="https", instance="10.0.0.1:6443", job="apiserver", namespace="default", service="kubernetes"}`)
@@ -310,4 +318,42 @@ func FuzzMonitor(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestSlowAnnotation(t *testing.T) {
+	pod := testPod()
+	pod.Annotations = MapOf(map[string]string{"prometheus.io/scrape": "true", "prometheus.io/scrape-slow": "true", "prometheus.io/port": "80"})
+	got := describe(pod, testService(), Annotations(testConfig)...)
+	if !strings.Contains(got, `job="kubernetes-pods-slow"`) || !strings.Contains(got, "every 5m0s in 30s") || strings.Contains(got, "\n") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestLongAnnotationIsNotedIfARuleReadsIt(t *testing.T) {
+	pod := testPod()
+	pod.Annotations = MapOf(map[string]string{"long": LongValue})
+	got := describe(pod, nil, parse(t, PodMonitor, "shop", `podMetricsEndpoints: [{port: http, relabelings: [{sourceLabels: [__meta_kubernetes_pod_annotation_long], targetLabel: a}]}]`))
+	wantPart(t, got, "exceeds 512 bytes; shorten it\nhttp://10.0.0.1:8080/metrics {container=")
+}
+
+func TestStateOfCustomResourcesIsScraped(t *testing.T) {
+	pod := testPod()
+	pod.Containers[0].Image = "kube-state-metrics:2"
+	pod.Containers[0].CustomResources = true
+	service := testService()
+	service.Name = "kube-state-metrics"
+	wantPart(t, describe(pod, service, parse(t, ServiceMonitor, "shop", `endpoints: [{port: web}]`)), `job="kube-state-metrics-custom"`)
+}
+
+func TestScrapeProtocols(t *testing.T) {
+	for protocols, want := range map[string]string{
+		"":                    "",
+		"PrometheusText0.0.4": "text/plain;version=0.0.4;q=0.6,*/*;q=0.1",
+		"PrometheusProto, OpenMetricsText1.0.0, PrometheusText0.0.4": "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=0.0.4;q=0.5,*/*;q=0.1",
+	} {
+		m := parse(t, ServiceMonitor, "shop", `{scrapeProtocols: [`+protocols+`], endpoints: [{port: web}]}`)
+		if got := m.Pools[0].settings.Accept; got != want {
+			t.Errorf("%s: got %q, want %q", protocols, got, want)
+		}
+	}
 }

@@ -10,14 +10,24 @@ import (
 // MaxObjectLabels limits the labels, and the annotations, of a pod or a Service. The time of relabelling grows with their square.
 const MaxObjectLabels = 128
 
+// MaxAnnotation limits the value of an annotation, in bytes. LongValue replaces a longer one.
+const MaxAnnotation, LongValue = 512, "\x00"
+
 // A Pod is a pod that has a node and an address, and has not finished. It is immutable.
 type Pod struct {
 	Namespace, Name, UID string
 	// KubeletUID is the UID that the kubelet reports, which differs for a static pod.
-	KubeletUID  string
-	Node        string
-	IP, HostIP  netip.Addr
+	KubeletUID string
+	Node       string
+	IP, HostIP netip.Addr
+	// SecondIP is the address of the other family, if the pod has both.
+	SecondIP    netip.Addr
 	HostNetwork bool
+	// Hostname applies within the Service that Subdomain names.
+	Hostname, Subdomain string
+	// Zone is that of its node. Only the argument of [TargetsOf] needs it.
+	Zone    string
+	Created time.Time
 	// Loopback is set if the pod's arguments bind its metrics to the loopback address.
 	Loopback       bool
 	Phase          string
@@ -31,11 +41,18 @@ type Pod struct {
 	Containers []Container
 }
 
+// IsAPIServer reports whether the pod is an API server of the cluster.
+func (p *Pod) IsAPIServer() bool {
+	return p.Namespace == SystemNamespace && p.Labels.Get("component") == "kube-apiserver"
+}
+
 // A Container is a container of a [Pod].
 type Container struct {
 	Name, Image, ID string
 	Init            bool
 	Ports           []Port
+	// CustomResources is set if its arguments make kube-state-metrics report on custom resources.
+	CustomResources bool
 }
 
 // A Port is a port that a container or a Service declares.
@@ -45,44 +62,22 @@ type Port struct {
 	Protocol string
 }
 
-// A Service is a Kubernetes Service. It is immutable.
-type Service struct {
-	Namespace, Name     string
-	Labels, Annotations Map
-	// Oversized is set if Labels has only [MaxObjectLabels] of them.
+// An Ingress is a Kubernetes Ingress. It is immutable.
+type Ingress struct {
+	Namespace, Name, Class string
+	Labels, Annotations    Map
+	Routes                 []Route
+	// Oversized is set if it has too many labels or routes. Routes is then empty.
 	Oversized bool
-	// Selector is empty if the Service's endpoints are set by hand.
-	Selector map[string]string
-	Ports    []ServicePort
 }
 
-// A ServicePort is a port of a [Service].
-type ServicePort struct {
-	Port
-	// Target has the name or else the number of the pod's port.
-	Target Port
-}
-
-// Selects reports whether a pod is an endpoint of the Service, ready or not.
-func (s *Service) Selects(p *Pod) bool {
-	if s.IsAPIServer() {
-		return isAPIServer(p)
-	}
-	for name, want := range s.Selector {
-		if value, ok := p.Labels.Lookup(name); !ok || value != want {
-			return false
-		}
-	}
-	return len(s.Selector) > 0 && s.Namespace == p.Namespace
-}
-
-// IsAPIServer reports whether s is the Service of the API server. Its pods, if it has any, are in [SystemNamespace].
-func (s *Service) IsAPIServer() bool { return s.Namespace == "default" && s.Name == "kubernetes" }
+// A Route is a path of an [Ingress]. Its host may be empty.
+type Route struct{ Scheme, Host, Path string }
 
 // SystemNamespace is the namespace of the control plane. It is always trusted.
 const SystemNamespace = "kube-system"
 
-// An Object is a ServiceMonitor or a PodMonitor.
+// An Object is a ServiceMonitor, a PodMonitor, a Probe or a ScrapeConfig.
 type Object struct {
 	Kind            Kind
 	Namespace, Name string
@@ -101,6 +96,8 @@ type Kind string
 const (
 	ServiceMonitor Kind = "ServiceMonitor"
 	PodMonitor     Kind = "PodMonitor"
+	Probe          Kind = "Probe"
+	ScrapeConfig   Kind = "ScrapeConfig"
 	Annotation     Kind = "Annotation"
 	Builtin        Kind = "Builtin"
 )

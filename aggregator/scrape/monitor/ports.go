@@ -1,7 +1,9 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +25,14 @@ func (c *candidate) namespace() string {
 		return c.service.Namespace
 	}
 	return c.pod.Namespace
+}
+
+// ip returns the address at which the port is scraped.
+func (c *candidate) ip() netip.Addr {
+	if c.servicePort != nil {
+		return c.service.ipOf(c.pod)
+	}
+	return c.pod.IP
 }
 
 // candidates returns the ports of a pod that the pool selects. service is nil unless the monitor selects Services.
@@ -55,15 +65,20 @@ func (p *Pool) rejects(c candidate) bool {
 	case p.port != "":
 		return !p.namesPort(c.port.Name)
 	case p.containerPort.Name != "":
-		return c.port.Name != p.containerPort.Name
+		return !p.namesPort(c.port.Name)
 	case p.containerPort.Number != 0:
 		return c.container == nil || c.port.Number != p.containerPort.Number
 	}
 	return false
 }
 
-// namesPort reports whether the field port has a name. The operator reads it as a pattern, so it may list several.
-func (p *Pool) namesPort(name string) bool { return slices.Contains(strings.Split(p.port, "|"), name) }
+// namesPort reports whether the field port, or else targetPort, matches a name.
+func (p *Pool) namesPort(name string) bool {
+	if p.portPattern != nil {
+		return p.portPattern.MatchString(name)
+	}
+	return name == cmp.Or(p.port, p.containerPort.Name)
+}
 
 // declaredPorts returns each port that a container declares. Without a Service, it also returns each container that
 // declares none.
@@ -82,8 +97,9 @@ func declaredPorts(pod *Pod, service *Service) (all []candidate) {
 
 // exposedPorts returns the ports of a pod to which a Service leads, and then the other declared ones.
 func exposedPorts(pod *Pod, service *Service, declared []candidate) (all []candidate) {
-	for i := range service.Ports {
-		exposed := &service.Ports[i]
+	ports := service.portsOf(pod)
+	for i := range ports {
+		exposed := &ports[i]
 		c := portOf(pod, service, exposed.Target)
 		if c.port.Number != 0 {
 			c.servicePort = exposed
@@ -111,19 +127,37 @@ func portOf(pod *Pod, service *Service, wanted Port) candidate {
 	return candidate{pod: pod, service: service, port: Port{Number: wanted.Number}}
 }
 
+const portAnnotation = "prometheus.io/port"
+
+// annotatedPort returns the number in [portAnnotation], or 0 if there is none.
+func annotatedPort(annotations Map) (int32, error) {
+	text := annotations.Get(portAnnotation)
+	if text == "" {
+		return 0, nil
+	}
+	number, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || number == 0 {
+		return 0, fmt.Errorf("the annotation %s is %.32q, which is not the number of a port", portAnnotation, text)
+	}
+	return int32(number), nil
+}
+
 // annotatedPorts returns the port in the annotation prometheus.io/port, or else all TCP ports.
 func annotatedPorts(pod *Pod, service *Service) ([]candidate, error) {
-	const portAnnotation = "prometheus.io/port"
 	annotations := pod.Annotations
 	if service != nil {
 		annotations = service.Annotations
 	}
-	if text := annotations.Get(portAnnotation); text != "" {
-		number, err := strconv.ParseUint(text, 10, 16)
-		if err != nil || number == 0 {
-			return nil, fmt.Errorf("the annotation %s is %.32q, which is not the number of a port", portAnnotation, text)
+	number, err := annotatedPort(annotations)
+	if err != nil {
+		return nil, err
+	}
+	if number != 0 {
+		c := portOf(pod, service, Port{Number: number})
+		if service != nil { // The annotation replaces the port of an endpoint, and keeps its address.
+			c.servicePort = new(ServicePort)
 		}
-		return []candidate{portOf(pod, service, Port{Number: int32(number)})}, nil
+		return []candidate{c}, nil
 	}
 	all := declaredPorts(pod, service)
 	if service != nil {
@@ -140,7 +174,7 @@ func annotatedPorts(pod *Pod, service *Service) ([]candidate, error) {
 func (p *Pool) noSuchPort(pod *Pod, service *Service) error {
 	if p.port != "" && service != nil {
 		var ports []Port
-		for _, port := range service.Ports {
+		for _, port := range service.portsOf(pod) {
 			if p.namesPort(port.Name) {
 				return fmt.Errorf("the port %q of the Service %s leads to %q, but no container declares that name", p.port, service.Name, port.Target.Name)
 			}

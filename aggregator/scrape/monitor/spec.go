@@ -15,11 +15,8 @@ import (
 
 // A spec has the supported fields of a ServiceMonitor or a PodMonitor.
 type spec struct {
-	Selector          selectorSpec `json:"selector"`
-	NamespaceSelector struct {
-		Any        bool     `json:"any"`
-		MatchNames []string `json:"matchNames"`
-	} `json:"namespaceSelector"`
+	commonSpec
+	selectionSpec
 	Endpoints           []json.RawMessage `json:"endpoints"`
 	PodMetricsEndpoints []json.RawMessage `json:"podMetricsEndpoints"`
 
@@ -27,6 +24,17 @@ type spec struct {
 	TargetLabels    []string `json:"targetLabels"`
 	PodTargetLabels []string `json:"podTargetLabels"`
 
+	ServiceDiscoveryRole string `json:"serviceDiscoveryRole"`
+	// AttachMetadata is supported only if it is off.
+	AttachMetadata struct {
+		Node bool `json:"node"`
+	} `json:"attachMetadata"`
+	// SelectorMechanism does not change the targets.
+	SelectorMechanism string `json:"selectorMechanism"`
+}
+
+// A commonSpec has the fields that all kinds of monitors have.
+type commonSpec struct {
 	SampleLimit           int    `json:"sampleLimit"`
 	TargetLimit           int    `json:"targetLimit"`
 	LabelLimit            int    `json:"labelLimit"`
@@ -35,19 +43,25 @@ type spec struct {
 	BodySizeLimit         string `json:"bodySizeLimit"`
 
 	// These are supported only with some values.
-	AttachMetadata struct {
-		Node bool `json:"node"`
-	} `json:"attachMetadata"`
 	ScrapeProtocols        []string `json:"scrapeProtocols"`
+	FallbackScrapeProtocol string   `json:"fallbackScrapeProtocol"`
 	ScrapeNativeHistograms bool     `json:"scrapeNativeHistograms"`
 	ConvertToNHCB          bool     `json:"convertClassicHistogramsToNHCB"`
 
 	// No value of these changes the series that Rollcall stores.
-	FallbackScrapeProtocol  string `json:"fallbackScrapeProtocol"`
-	KeepDroppedTargets      uint64 `json:"keepDroppedTargets"`
-	ScrapeClassicHistograms bool   `json:"scrapeClassicHistograms"`
-	SelectorMechanism       string `json:"selectorMechanism"`
-	ServiceDiscoveryRole    string `json:"serviceDiscoveryRole"`
+	KeepDroppedTargets             uint64          `json:"keepDroppedTargets"`
+	ScrapeClassicHistograms        bool            `json:"scrapeClassicHistograms"`
+	NativeHistogramBucketLimit     uint64          `json:"nativeHistogramBucketLimit"`
+	NativeHistogramMinBucketFactor json.RawMessage `json:"nativeHistogramMinBucketFactor"`
+}
+
+// A selectionSpec selects Services, pods or Ingresses.
+type selectionSpec struct {
+	Selector          selectorSpec `json:"selector"`
+	NamespaceSelector struct {
+		Any        bool     `json:"any"`
+		MatchNames []string `json:"matchNames"`
+	} `json:"namespaceSelector"`
 }
 
 type selectorSpec struct {
@@ -94,6 +108,8 @@ type endpointSpec struct {
 
 	// EnableHTTP2 does not change the series. Agents use HTTP/1.1.
 	EnableHTTP2 bool `json:"enableHttp2"`
+	// escaping is the nameEscapingScheme of a ScrapeConfig, in the form of the header Accept.
+	escaping string
 }
 
 type tlsSpec struct {
@@ -139,7 +155,7 @@ func (p nameOrNumber) String() string {
 
 // decode decodes an object of a monitor. A field that the result lacks is an error unless it is empty, as charts often
 // render it.
-func decode[T spec | endpointSpec | tlsSpec](text []byte) (result T, _ error) {
+func decode[T spec | endpointSpec | tlsSpec | probeSpec | proberSpec | scrapeConfigSpec](text []byte) (result T, _ error) {
 	if len(text) == 0 {
 		return result, nil
 	}
@@ -172,6 +188,12 @@ func explainDecoding(err error) error {
 	switch {
 	case !unknown:
 		return fmt.Errorf("%.200s", err.Error())
+	case strings.HasSuffix(field, `SDConfigs"`):
+		return fmt.Errorf("the discovery %.100s is not supported; use staticConfigs, a ServiceMonitor or a PodMonitor", field)
+	case field == `"scrapeClass"`:
+		return errors.New(`the field "scrapeClass" is not supported, because a Prometheus defines the classes; copy its settings into the monitor`)
+	case field == `"oauth2"`:
+		return errors.New(`the field "oauth2" is not supported; use authorization, with a token in a Secret`)
 	case strings.HasSuffix(field, `File"`):
 		return fmt.Errorf("the field %.100s is not supported, because a monitor cannot name a file; use a Secret", field)
 	}

@@ -4,27 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
 
-	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/strutil"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
-)
-
-// The labels with which relabelling changes a target.
-const (
-	addressLabel, schemeLabel, pathLabel = prommodel.AddressLabel, prommodel.SchemeLabel, prommodel.MetricsPathLabel
-	intervalLabel, timeoutLabel          = prommodel.ScrapeIntervalLabel, prommodel.ScrapeTimeoutLabel
-	paramPrefix                          = prommodel.ParamLabelPrefix
 )
 
 // MaxCandidates limits the ports of a pod in an untrusted namespace that the monitors of that namespace may select.
@@ -59,11 +49,19 @@ func (b Binding) Selects(p *Pod) bool {
 	return m.Covers(p.Namespace) && m.selects(p.Labels, p.Annotations) && (m.Kind != Annotation || p.Phase != "Pending")
 }
 
-// A Result is a target of a pool, or the reason why a pod that the pool selects has none.
+// dropsLeaving reports whether the binding has no targets for a pod that is being deleted.
+func (b Binding) dropsLeaving() bool {
+	s := b.Service
+	return s != nil && len(s.pods) == 0 && !s.PublishesNotReady && !b.Pool.Monitor.keepsLeaving
+}
+
+// A Result is a target of a pool, or the reason why something that the pool selects has none.
 type Result struct {
 	Pool   *Pool
 	Target *targets.Target
 	Err    error
+	// Note describes how the result departs from that of Prometheus, or is empty.
+	Note string
 	// NoPort is set if the pod lacks the port that a monitor names. It is never set for an annotation.
 	NoPort bool
 }
@@ -94,7 +92,7 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 		if untrusted > MaxCandidates {
 			return append(all, Result{Pool: b.Pool, Err: errCandidates})
 		}
-		if b.Service != nil && pod.Leaving { // A Service drops a pod that is being deleted.
+		if pod.Leaving && b.dropsLeaving() {
 			withdrawn = append(withdrawn, b.Pool.locations(candidates)...)
 			continue
 		}
@@ -102,9 +100,8 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 			all = append(all, Result{Pool: b.Pool, Err: err, NoPort: b.Pool.Monitor.Kind != Annotation})
 		}
 		for i := range candidates {
-			r := Result{Pool: b.Pool}
-			r.Target, r.Err = b.Pool.target(&candidates[i])
-			if !slices.ContainsFunc(all, r.repeats) && !r.yieldsTo(withdrawn) {
+			r := b.Pool.resultOf(&candidates[i])
+			if !slices.ContainsFunc(all, r.Repeats) && !r.yieldsTo(withdrawn) {
 				all = append(all, r)
 			}
 		}
@@ -117,8 +114,8 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 	return slices.DeleteFunc(all, func(r Result) bool { return r.NoPort && scraped[r.Pool] })
 }
 
-// repeats reports whether a result has the same target as another.
-func (r Result) repeats(other Result) bool {
+// Repeats reports whether a result has the same target as another.
+func (r Result) Repeats(other Result) bool {
 	a, b := r.Target, other.Target
 	return r.Pool == other.Pool && a != nil && b != nil && a.URL == b.URL && a.Labels == b.Labels
 }
@@ -132,7 +129,7 @@ func (r Result) yieldsTo(locations []string) bool {
 // locations returns those of the valid targets of some candidates.
 func (p *Pool) locations(candidates []candidate) (all []string) {
 	for i := range candidates {
-		if t, err := p.target(&candidates[i]); err == nil {
+		if t := p.resultOf(&candidates[i]).Target; t != nil {
 			all = append(all, Location(t))
 		}
 	}
@@ -146,54 +143,45 @@ func Location(t *targets.Target) string {
 	return rest
 }
 
-// target returns the valid target of a candidate.
-func (p *Pool) target(c *candidate) (*targets.Target, error) {
-	pod, m := c.pod, p.Monitor
+// resultOf returns the result of a candidate.
+func (p *Pool) resultOf(c *candidate) Result {
+	pod := c.pod
+	m := p.Monitor
 	confined := !m.trusted || !m.cfg.Trusts(pod.Namespace)
+	if err := p.checkCandidate(c, confined); err != nil {
+		return Result{Pool: p, Err: err}
+	}
+	t := &targets.Target{Pod: model.PodRef{Namespace: pod.Namespace, Name: pod.Name, UID: pod.KubeletUID}, IP: c.ip(), Confined: confined}
+	r := p.relabel(t, p.discovered(c))
+	if r.Err != nil {
+		return r
+	}
+	if pod.Loopback && hostOf(t) == address(t.IP, c.port.Number) && (m.Kind == Builtin || isComponentPort(c.port.Number)) {
+		return Result{Pool: p, Err: errLoopback}
+	}
+	hasCustomResources := slices.ContainsFunc(pod.Containers, func(c Container) bool { return c.CustomResources })
+	if hasCustomResources && t.Labels.Get(targets.JobLabel) == "kube-state-metrics" {
+		const job = "kube-state-metrics-custom"
+		t.Labels = labels.NewBuilder(t.Labels).Set(targets.JobLabel, job).Labels()
+		r.Note = "its job is " + job + ", because kube-state-metrics is one of Rollcall's own; a relabeling can set another"
+	}
+	return r.validated()
+}
+
+// checkCandidate returns why a candidate gets no target, whatever the relabelings do.
+func (p *Pool) checkCandidate(c *candidate, confined bool) error {
 	if err := collectedOtherwise(c, p.path); err != nil {
-		return nil, err
+		return err
 	}
-	if confined && pod.HostNetwork {
-		return nil, errHostNetwork
+	switch {
+	case confined && c.pod.HostNetwork:
+		return errHostNetwork
+	case confined && p.settings.NeedsCredentials && p.Monitor.namespaces == nil:
+		return errCredentials
+	case c.pod.Oversized || c.service != nil && c.service.Oversized:
+		return errOversized
 	}
-	if confined && p.settings.NeedsCredentials && m.namespaces == nil {
-		return nil, errCredentials
-	}
-	if pod.Oversized || c.service != nil && c.service.Oversized {
-		return nil, errOversized
-	}
-	b := labels.NewBuilder(labels.FromMap(p.discovered(c)).WithoutEmpty())
-	keep, err := p.relabeler.Apply(b)
-	if err != nil {
-		return nil, fmt.Errorf("relabelings: %w", err)
-	}
-	if !keep {
-		return nil, ErrDropped
-	}
-	t := &targets.Target{Pool: p.Name, Pod: model.PodRef{Namespace: pod.Namespace, Name: pod.Name, UID: pod.KubeletUID}, IP: pod.IP, Confined: confined}
-	if err := p.setSchedule(t, b); err != nil {
-		return nil, err
-	}
-	u, err := p.urlOf(b)
-	if err != nil {
-		return nil, err
-	}
-	t.URL = u.String()
-	t.Token = p.auth.token && !confined && u.Scheme == "https"
-	if pod.Loopback && u.Host == address(pod.IP, c.port.Number) && (m.Kind == Builtin || isComponentPort(c.port.Number)) {
-		return nil, errLoopback
-	}
-	if confined {
-		b.Set(model.NamespaceLabel, pod.Namespace)
-	}
-	t.Labels = publicLabels(b)
-	if !t.Labels.IsValid(prommodel.UTF8Validation) {
-		return nil, errors.New("the target's labels are not valid UTF-8")
-	}
-	if err := t.Validate(); err != nil {
-		return nil, err
-	}
-	return t, nil
+	return nil
 }
 
 // collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping.
@@ -202,7 +190,7 @@ func collectedOtherwise(c *candidate, metricsPath string) error {
 		image, _, _ := strings.Cut(c.pod.Containers[i].Image, "@")
 		program, _, _ := strings.Cut(path.Base(image), ":")
 		switch {
-		case c.container != nil && c.container != &c.pod.Containers[i]:
+		case c.container != nil && c.container != &c.pod.Containers[i], c.pod.Containers[i].CustomResources:
 		case program == "kube-state-metrics":
 			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself", ErrSkipped)
 		case strings.HasSuffix(program, "node-exporter"), strings.HasSuffix(program, "node_exporter"):
@@ -215,19 +203,10 @@ func collectedOtherwise(c *candidate, metricsPath string) error {
 }
 
 // discovered returns the labels of a candidate before the pool's relabelings. Some values may be empty.
-func (p *Pool) discovered(c *candidate) map[string]string {
-	all := map[string]string{
-		addressLabel: address(c.pod.IP, c.port.Number), schemeLabel: p.scheme, pathLabel: p.path,
-		intervalLabel: prommodel.Duration(p.interval).String(), timeoutLabel: prommodel.Duration(p.timeout).String(),
-	}
-	for name, values := range p.params {
-		if len(values) > 0 {
-			all[paramPrefix+name] = values[0]
-		}
-	}
+func (p *Pool) discovered(c *candidate) metaLabels {
+	all := p.defaultLabels(address(c.ip(), c.port.Number))
 	if p.relabels {
-		metaLabels(all).add(c)
-		all["__tmp_prometheus_job_name"] = p.Name
+		all.add(c)
 	}
 	m := p.Monitor
 	if c.service != nil {
@@ -248,7 +227,7 @@ func (p *Pool) discovered(c *candidate) map[string]string {
 		copyLabels(all, c.service.Labels, m.targetLabels)
 	}
 	copyLabels(all, c.pod.Labels, m.podTargetLabels)
-	all[targets.JobLabel] = m.jobOf(c)
+	all[targets.JobLabel] = m.jobOf(c.service, c.pod)
 	all["endpoint"] = cmp.Or(p.label, all["endpoint"])
 	return all
 }
@@ -285,56 +264,12 @@ func lookupSanitized(in Map, name string) string {
 	return value
 }
 
-func (m *Monitor) jobOf(c *candidate) string {
+func (m *Monitor) jobOf(service *Service, pod *Pod) string {
 	switch {
 	case m.Kind == Builtin:
 		return m.Name
-	case c.service != nil:
-		return cmp.Or(lookupSanitized(c.service.Labels, m.jobLabel), c.service.Name)
+	case service != nil:
+		return cmp.Or(lookupSanitized(service.Labels, m.jobLabel), service.Name)
 	}
-	return cmp.Or(lookupSanitized(c.pod.Labels, m.jobLabel), m.Namespace+"/"+m.Name)
-}
-
-// setSchedule sets the interval and the timeout from relabelled labels.
-func (p *Pool) setSchedule(t *targets.Target, b *labels.Builder) (err error) {
-	t.Interval, err = parseDuration(intervalLabel, b.Get(intervalLabel), p.interval)
-	if err != nil {
-		return err
-	}
-	t.Timeout, err = parseDuration(timeoutLabel, b.Get(timeoutLabel), p.timeout)
-	t.Interval = max(t.Interval, targets.MinInterval)
-	if t.Confined {
-		t.Interval = max(t.Interval, targets.MinConfinedInterval)
-	}
-	t.Timeout = min(t.Timeout, t.Interval, targets.MaxTimeout)
-	return err
-}
-
-// urlOf returns the URL that relabelled labels describe.
-func (p *Pool) urlOf(b *labels.Builder) (*url.URL, error) {
-	host := b.Get(addressLabel)
-	if host == "" || strings.ContainsAny(host, "/@") {
-		return nil, fmt.Errorf("the address %.100q is not a host and a port", host)
-	}
-	params := url.Values{}
-	maps.Copy(params, p.params)
-	b.Range(func(l labels.Label) {
-		if name, ok := strings.CutPrefix(l.Name, paramPrefix); ok { // It replaces the first value.
-			others := params[name][min(1, len(params[name])):]
-			params[name] = slices.Concat([]string{l.Value}, others)
-		}
-	})
-	return &url.URL{Scheme: cmp.Or(b.Get(schemeLabel), p.scheme), Host: host, Path: b.Get(pathLabel), RawQuery: params.Encode()}, nil
-}
-
-// publicLabels returns the labels that the target's series get. It modifies b.
-func publicLabels(b *labels.Builder) labels.Labels {
-	b.Set(prommodel.InstanceLabel, cmp.Or(b.Get(prommodel.InstanceLabel), b.Get(addressLabel)))
-	var public []labels.Label
-	b.Range(func(l labels.Label) {
-		if !strings.HasPrefix(l.Name, prommodel.ReservedLabelPrefix) {
-			public = append(public, l)
-		}
-	})
-	return labels.New(public...)
+	return cmp.Or(lookupSanitized(pod.Labels, m.jobLabel), m.Namespace+"/"+m.Name)
 }

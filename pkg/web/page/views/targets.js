@@ -22,6 +22,7 @@ const inView = 3;
  * @property {string} [lastScrape]
  * @property {number} lastScrapeDuration In seconds.
  * @property {boolean} [confined] All its series have its namespace.
+ * @property {string} [scrapedBy] The node of its agent.
  * @property {number} series
  * @property {{metric: string, series: number}[]} [largestMetrics]
  * @property {string[]} [notes]
@@ -96,7 +97,7 @@ function filtered(monitors, filter) {
     const own = [monitor.scrapePool, ...monitor.reasons ?? []];
     if (matches(own)) return [monitor];
     const listed = monitor.listed.filter(target =>
-      matches([own, Object.values(podOf(target)), target.labels.job, target.health, target.scrapeUrl, target.lastError]));
+      matches([own, Object.values(podOf(target)), target.labels.job, target.labels.instance, target.health, target.scrapeUrl, target.lastError]));
     return listed.length ? [{ ...monitor, listed }] : [];
   });
 }
@@ -175,11 +176,12 @@ export class TargetsView {
     }
     this.monitors = monitorsOf(data);
     this.tools.hidden = false;
-    const { leftOut = [] } = data;
-    this.warnings.hidden = !warnings.length && !leftOut.length;
+    const { leftOut = [], notes = [] } = data;
+    const remarks = [...notes, ...leftOut];
+    this.warnings.hidden = !warnings.length && !remarks.length;
     this.warnings.replaceChildren(
       ...warnings.map(text => h('li', { class: 'bad' }, sentence(text))),
-      ...leftOut.map(text => h('li', { class: 'soft' }, sentence(text))));
+      ...remarks.map(text => h('li', { class: 'soft' }, sentence(text))));
     this.showStatus(warnings.length > 0);
     this.draw();
   }
@@ -285,12 +287,13 @@ export class TargetsView {
     const pod = podOf(target);
     const key = `${target.scrapePool} ${scrapeUrl}`;
     const facts = [`every ${scrapeInterval}`];
+    if (target.scrapedBy && target.scrapedBy !== target.discoveredLabels.__meta_kubernetes_pod_node_name) facts.push(`from ${target.scrapedBy}`);
     if (lastScrape) facts.push(`last at ${moment(Date.parse(lastScrape) / 1000, true)} in ${Math.ceil(lastScrapeDuration * 1000)} ms`);
     if (health === 'up') facts.push(count(series, 'series', 'series'));
     const state = health === 'unknown' && !lastError ? 'not scraped yet' : health;
     const history = this.queryURL(selector('up', [target], ['namespace', 'job', 'instance']));
     return h('div', { class: 'target' },
-      h('a', { href: this.page.link('pod', pod.namespace, pod.name), 'data-key': key }, pod.name),
+      pod.name ? h('a', { href: this.page.link('pod', pod.namespace, pod.name), 'data-key': key }, pod.name) : target.labels.instance,
       ' is ', h('span', { class: health === 'down' ? 'bad' : null }, state), lastError ? `: ${lastError}` : '',
       notes.map(note => h('p', { class: 'warm' }, sentence(note))),
       h('span', { class: 'message' }, h('code', {}, scrapeUrl), `, ${facts.join(', ')}. `,

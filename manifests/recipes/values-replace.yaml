@@ -15,9 +15,11 @@ sources:
   host: true
   kubeletMetrics: true
 
-# ServiceMonitors, PodMonitors, annotations, the control plane and CoreDNS.
+# ServiceMonitors, PodMonitors, Probes, ScrapeConfigs, the control plane and CoreDNS.
 scrape:
   enabled: true
+  # kube-prometheus-stack ignores prometheus.io/scrape. A pod that also has a monitor could count twice.
+  annotations: false
 
 alerts:
   # Messages go to the URLs in this Secret, once you have created it.

@@ -100,20 +100,22 @@ func TestScrapeMemory_Slow(t *testing.T) {
 	}
 }
 
-// Targets receive the token of rollcall-scraper, so it must have no right but /metrics. Aggregators
+// Targets receive the token of rollcall-scraper, so it must have no right but to metrics. Aggregators
 // must gain no right to Secrets, and agents none at all.
 func TestScrapeRights_Slow(t *testing.T) {
 	want := read(t, `
 ServiceAccount rollcall/rollcall-scraper: {automountServiceAccountToken: false}
 ClusterRole /rollcall-scraper:
-  rules: [{nonResourceURLs: [/metrics], verbs: [get]}]
+  rules: [{nonResourceURLs: [/metrics, /metrics/slis], verbs: [get]}]
 ClusterRoleBinding /rollcall-scraper:
   roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: rollcall-scraper}
   subjects: [{kind: ServiceAccount, name: rollcall-scraper, namespace: rollcall}]
 ClusterRole /rollcall-scrape:
   rules:
   - {apiGroups: [""], resources: [pods, services], verbs: [list, watch]}
-  - {apiGroups: [monitoring.coreos.com], resources: [podmonitors, servicemonitors], verbs: [list, watch]}
+  - {apiGroups: [monitoring.coreos.com], resources: [podmonitors, probes, scrapeconfigs, servicemonitors], verbs: [list, watch]}
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
 ClusterRoleBinding /rollcall-scrape:
   roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: rollcall-scrape}
   subjects: [{kind: ServiceAccount, name: rollcall-aggregator, namespace: rollcall}]
@@ -186,6 +188,23 @@ func TestScrapeRefusesTwoWeeks_Slow(t *testing.T) {
 		_, err := tool(t, nil, "kustomize", "build", overlay(t, components))
 		if err == nil || !strings.Contains(err.Error(), "with scrape-two-weeks") {
 			t.Errorf("%s: got %v, want an error that names the remedy", components, err)
+		}
+	}
+}
+
+// A target may be on another node or outside the cluster, and may have the name of a Service.
+func TestAgentsCanReachAnyTarget_Slow(t *testing.T) {
+	for _, values := range []string{everything, switches["scrape"] + "\n" + switches["host-network"]} {
+		all := rendered(t, values)
+		for key, o := range all {
+			if o["kind"] == "NetworkPolicy" && strings.Contains(strings.ToLower(text(t, o)), "egress") {
+				t.Errorf("%s restricts egress", key)
+			}
+		}
+		for _, name := range []string{"hostNetwork", "dnsPolicy"} {
+			if value := field(all[agents], "spec", "template", "spec", name); value != nil {
+				t.Errorf("agents have %s: %v, and may not use the cluster's DNS", name, value)
+			}
 		}
 	}
 }

@@ -151,14 +151,16 @@ sources: &sources
 # The metrics of applications and of the control plane. Each agent scrapes the pods of its node.
 # See docs/applications.md.
 scrape: &scrape
-  # Scrape the targets of ServiceMonitors and PodMonitors. Aggregators may then list and watch them,
-  # Services and Pods in all namespaces. This raises the agents' memory limit and disk budgets.
+  # Scrape the targets of ServiceMonitors, PodMonitors, Probes and ScrapeConfigs. Aggregators may then list
+  # and watch them, Services, EndpointSlices, Ingresses and Pods in all namespaces. This raises the agents'
+  # memory limit and disk budgets.
   enabled: false
   # The interval for targets that set none, such as 15s or 1m. It must be at least 15s.
   interval: 30s
   # Also scrape pods and Services with the annotation prometheus.io/scrape.
   annotations: true
-  # Also scrape the built-in targets: the control plane and CoreDNS, where they run as pods.
+  # Also scrape the built-in targets: the API server, CoreDNS, and the other parts of the control plane
+  # that run as pods.
   controlPlane: true
   # The limit of scraped series on each node, at most 70000.
   maxSeries: 50000

@@ -13,7 +13,15 @@ rules:
   resources: [pods, services]
   verbs: [list, watch]
 - apiGroups: [monitoring.coreos.com]
-  resources: [podmonitors, servicemonitors]
+  resources: [podmonitors, probes, scrapeconfigs, servicemonitors]
+  verbs: [list, watch]
+# The addresses of Services without a selector, such as that of the API server.
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  verbs: [list, watch]
+# The hosts that Probes select.
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
   verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -54,7 +62,7 @@ metadata:
     app.kubernetes.io/component: aggregator
     app.kubernetes.io/part-of: rollcall
 rules:
-- nonResourceURLs: [/metrics]
+- nonResourceURLs: [/metrics, /metrics/slis]
   verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

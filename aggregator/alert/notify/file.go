@@ -9,8 +9,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/process/textfile"
 )
 
 const (
@@ -60,8 +62,7 @@ func (l *receiverList) read(file string) {
 	}
 	var current *receiver // nil after a line that adds none, so that its token never goes to another receiver
 	for i, line := range strings.Split(text, "\n") {
-		line, _, _ = strings.Cut(strings.ReplaceAll(line, "\t", " "), " #")
-		line = strings.TrimSpace(line)
+		line = bareLine(line)
 		var err error
 		switch option := optionLine.FindStringSubmatch(line); {
 		case line == "":
@@ -80,6 +81,23 @@ func (l *receiverList) read(file string) {
 			l.errs = append(l.errs, fmt.Errorf("%s, line %d: %w", file, i+1, err))
 		}
 	}
+}
+
+// bareLine returns a line without its indentation, the dash of a list, and a comment after a space.
+func bareLine(line string) string {
+	line = strings.Map(plainSpace, line)
+	line, _, _ = strings.Cut(line, " #")
+	line = strings.TrimSpace(line)
+	line = strings.TrimPrefix(line, "- ")
+	return strings.TrimSpace(line)
+}
+
+// plainSpace maps all white space to a space. Text from a web page or a chat often has no-break spaces.
+func plainSpace(r rune) rune {
+	if unicode.IsSpace(r) {
+		return ' '
+	}
+	return r
 }
 
 func unquote(text string) string {
@@ -134,7 +152,7 @@ func filesIn(dir string) (files []string, _ error) {
 	return files, err
 }
 
-// readFile returns the text of a file, without a byte order mark.
+// readFile returns the text of a file as UTF-8, without a byte order mark.
 func readFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -145,5 +163,5 @@ func readFile(path string) (string, error) {
 	if len(content) > maxFile {
 		return "", fmt.Errorf("%s is larger than %d KiB", path, maxFile>>10)
 	}
-	return strings.TrimPrefix(string(content), "\ufeff"), err
+	return string(textfile.Decode(content)), err
 }

@@ -69,6 +69,9 @@ func (r *receiver) send(ctx context.Context, dial dialFunc, m *message) error {
 
 // parseReceiver parses a URL. Its errors do not quote it.
 func parseReceiver(text string) (*receiver, error) {
+	if strings.ContainsRune(text, 0) {
+		return nil, errors.New("the line contains zero bytes, as UTF-16 without a byte order mark does; save the file as UTF-8")
+	}
 	if strings.ContainsFunc(text, unicode.IsSpace) {
 		return nil, errors.New("the URL contains a space; write one URL per line")
 	}

@@ -13,6 +13,11 @@ import (
 
 const routingKey = "0123456789abcdef0123456789secret"
 
+// utf16LE encodes ASCII text, without a byte order mark.
+func utf16LE(text string) string {
+	return strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+}
+
 func TestReadReceivers(t *testing.T) {
 	for _, c := range []struct{ text, names, err string }{
 		{"https://hooks.slack.com/services/T/B/secret\n", "slack-1", ""},
@@ -30,6 +35,11 @@ func TestReadReceivers(t *testing.T) {
 		{"smtp://me:secret@mail?from=a@example.com", "", "parameter to"},
 		{"smtp://mail?to=a@example.com&from=secret%0D%0ABcc:x@example.com", "", "parameter from"},
 		{"smtp://mail?secret=1", "", "unknown parameter"},
+		{"\xff\xfe" + utf16LE("http://a/secret\r\nhttp://b/secret\r\n"), "webhook-1 webhook-2", ""},
+		{utf16LE("http://a/secret"), "", "save the file as UTF-8"},
+		{"- http://a/secret\n  -  'http://b/secret'", "webhook-1 webhook-2", ""},
+		{"\u00a0http://a/secret\u00a0# ops\nmin-severity:\u00a0warning", "webhook-1", ""},
+		{"http://a/secret\u00a0http://b/secret", "", "one URL per line"},
 		{"# nothing\n", "", "has no URL"},
 		{strings.Repeat("secret", maxFile), "", "larger than"},
 	} {
@@ -85,6 +95,8 @@ func TestOptionsOfReceivers(t *testing.T) {
 	for _, c := range []struct{ name, text, headers, err string }{
 		{name: "a token", text: a + token, headers: "map[Authorization:[Bearer secret]]"},
 		{name: "quotes and CRLF", text: a + "header: 'x-key:a:b='\r\n\tHeader = X-Two: \"2\"\r\n", headers: `map[X-Key:[a:b=] X-Two:["2"]]`},
+		{name: "a list with no-break spaces", text: "- " + a + "  - header:\u00a0Authorization: Bearer\u00a0secret", headers: "map[Authorization:[Bearer secret]]"},
+		{name: "after a list's URL in a comment", text: a + "- # http://b.localhost/\n" + token, err: "line 3: an option must follow"},
 		{name: "after an invalid URL", text: a + "htps://b.localhost/\n" + token, err: "line 3: an option must follow"},
 		{name: "after a URL in a comment", text: a + "# http://b.localhost/\n" + token, err: "line 3: an option must follow"},
 		{name: "without the option's name", text: a + "Authorization: Bearer secret", err: "unknown option"},

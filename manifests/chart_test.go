@@ -214,7 +214,7 @@ aggregator:
   service: {annotations: {i: j}}
 metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
-httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], annotations: {r: s}, unauthenticated: true}
+httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
 prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, sources: [cadvisor], additionalLabels: {release: prometheus}}}
 alerts:
@@ -302,7 +302,7 @@ func read(t *testing.T, text string) (values map[string]any) {
 // whole are values that the API server knows, and of which the chart looks at no part.
 var whole = []string{
 	"additionalLabels", "affinity", "annotations", "commonLabels", "labels", "limits", "nodeSelector", "podAnnotations", "podLabels",
-	"podSecurityContext", "requests", "securityContext", "updateStrategy",
+	"podSecurityContext", "requests", "securityContext", "timeouts", "updateStrategy",
 }
 
 // visit calls f for each value at or below a path, with the map that it is in.

@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -45,6 +46,7 @@ func TestRouteErrors_Slow(t *testing.T) {
 		{"Ingress", "ingress.unauthenticated=true,aggregator.hostNetwork=true", "needs port 8000"},
 		{"Ingress", "ingress.unauthenticated=no", "got string, want boolean"},
 		{"Ingress", "ingress.host=https://example.com", "at '/ingress/host'"},
+		{"HTTPRoute", "httpRoute.timeouts.request=150", "at '/httpRoute/timeouts/request'"},
 		{"HTTPRoute", "httpRoute.host=*.example.com", "at '/httpRoute/host'"},
 	} {
 		_, err := helm(t, "", "--set", routes[tt.kind], "--set", tt.values)
@@ -64,6 +66,20 @@ func TestLinksLeadToTheRoute_Slow(t *testing.T) {
 			if !strings.Contains(out, `"--external-url=`+want+`"`) {
 				t.Errorf("%s with the URL %q: the links do not lead to %s", kind, externalURL, want)
 			}
+		}
+	}
+}
+
+// A gateway that does not support timeouts may reject a route with them, so there are none by default.
+func TestRouteTimeouts_Slow(t *testing.T) {
+	for timeouts, want := range map[string]string{"{}": "<nil>", "{request: 150s}": "map[request:150s]"} {
+		out, err := helm(t, "httpRoute: {unauthenticated: true, timeouts: "+timeouts+"}", "--set", routes["HTTPRoute"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		rules := field(parse(t, out)["HTTPRoute rollcall/rollcall"], "spec", "rules").([]any)
+		if got := fmt.Sprint(field(rules[0], "timeouts")); got != want {
+			t.Errorf("%s: the rule's timeouts are %s, want %s", timeouts, got, want)
 		}
 	}
 }

@@ -320,6 +320,8 @@ httpRoute: &httpRoute
   host: ""
   # The Gateway and its HTTPS listener, such as [{name: public, namespace: gateways, sectionName: https}].
   parentRefs: []
+  # The route's timeouts. Long queries need {request: 150s}. The default is the gateway's.
+  timeouts: {}
   # Annotations of the HTTPRoute.
   annotations: {}
   # Forward to port 8000 instead, which serves all data to anyone. Set this only if your

@@ -23,6 +23,10 @@ spec:
   - backendRefs:
     - name: {{ $backend.name }}
       port: {{ $backend.port }}
+    {{- with .Values.httpRoute.timeouts }}
+    timeouts:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
 {{- if not .Values.httpRoute.unauthenticated }}
 ---
 # The gateway verifies the aggregators with their CA, which they keep up to date in this ConfigMap.

@@ -69,6 +69,48 @@ func TestNotesOnScraping_Slow(t *testing.T) {
 	}
 }
 
+func TestNotesOnCRDs_Slow(t *testing.T) {
+	const both = "{scrape: {enabled: true}, alerts: {prometheusRules: true}}"
+	type kinds = map[string][]string
+	v1 := []string{"ServiceMonitor", "PodMonitor", "Probe", "PrometheusRule"}
+	for _, tt := range []struct {
+		name, values string
+		installed    kinds
+		want         string
+	}{
+		{"none is needed", "", nil, ""},
+		{"none exists", both, nil, "ServiceMonitor, PodMonitor, Probe, ScrapeConfig, PrometheusRule"},
+		{"only rules are needed", "alerts: {prometheusRules: true}", nil, "PrometheusRule"},
+		{"an old operator", both, kinds{"v1": v1}, "ScrapeConfig"},
+		{"all exist", both, kinds{"v1": v1, "v1alpha1": {"ScrapeConfig"}}, ""},
+	} {
+		notes := notesFor(t, tt.values, "--kubeconfig", apiServer(t, nil, empty(1), discoveryWithCRDs(t, tt.installed)))
+		_, rest, _ := strings.Cut(notes, "no CRD for: ")
+		if got, _, _ := strings.Cut(rest, "."); got != tt.want {
+			t.Errorf("%s: the notes list %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// discoveryWithCRDs is like [discovery], and adds kinds of the Prometheus operator.
+func discoveryWithCRDs(t *testing.T, kindsByVersion map[string][]string) map[string]any {
+	const group = "monitoring.coreos.com"
+	responses := discovery(t)
+	var versions []any
+	for version, kinds := range kindsByVersion {
+		var resources []any
+		for _, kind := range kinds {
+			resources = append(resources, map[string]any{"name": strings.ToLower(kind) + "s", "kind": kind})
+		}
+		groupVersion := group + "/" + version
+		versions = append(versions, map[string]any{"groupVersion": groupVersion, "version": version})
+		responses["/apis/"+groupVersion] = map[string]any{"kind": "APIResourceList", "groupVersion": groupVersion, "resources": resources}
+	}
+	list := responses["/apis"].(map[string]any)
+	list["groups"] = append(list["groups"].([]any), map[string]any{"name": group, "versions": versions})
+	return responses
+}
+
 // offered matches the feature and the values in a line of the list of features that are off.
 var offered = regexp.MustCompile(`(?m)^   (\S.*\S)  +([\w.]+=\w+(?:,[\w.]+=\w+)*)`)
 

@@ -36,7 +36,7 @@ var othersFlags = map[string][]string{
 	"kube-state-metrics": {"metric-labels-allowlist"},
 	"docker":             {"build-arg", "platform"},
 	"helm": {
-		"create-namespace", "force-conflicts", "install", "logs", "reset-then-reuse-values", "reuse-values", "set", "set-string",
+		"create-namespace", "force-conflicts", "install", "logs", "repo", "reset-then-reuse-values", "reuse-values", "set", "set-string",
 		"show-only", "take-ownership", "values", "wait",
 	},
 	"oauth2-proxy": {

@@ -1,5 +1,6 @@
 # Rollcall in place of metrics-server and kube-prometheus-stack. While either still runs, follow
-# docs/kube-prometheus-stack.md. The namespace must allow hostPath volumes.
+# docs/kube-prometheus-stack.md. The namespace must allow hostPath volumes. A cluster that never had
+# the Prometheus operator needs its CRDs: see "Install the CRDs" in docs/install.md.
 
 # kubectl top, autoscalers, and the authenticated port.
 metricsApi:

@@ -231,7 +231,7 @@ alerts:
   externalURL: https://rollcall.example.com
 database: {secret: my-database, dashboard: true}
 remoteWrite: {secret: my-store}
-grafana: {enabled: true}
+grafana: {enabled: true, namespace: graphs}
 discovery: true
 `
 

@@ -407,6 +407,10 @@ remoteWrite: &remoteWrite
 grafana: &grafana
   # Create the ConfigMaps.
   enabled: false
+  # Grafana's namespace, which must exist. It gets the ConfigMaps, also those of database.dashboard. With
+  # grafana.enabled, all its pods may reach port 8000. By default, the ConfigMaps are in the release's
+  # namespace, and no namespace is admitted.
+  namespace: ""
 
 # Labels on the Service rollcall-aggregator by which Headlamp and Lens find it. They may then prefer it
 # to a Prometheus.

@@ -29,6 +29,6 @@ alerts:
   # The namespace of kube-prometheus-stack. Its rules and monitors see the whole cluster.
   trustedNamespaces: [monitoring]
 
-# A data source and dashboards for your Grafana.
+# A data source and dashboards for your Grafana. Once its namespace exists, name it in grafana.namespace.
 grafana:
   enabled: true

@@ -67,3 +67,10 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- toYaml $context }}
 {{- end }}
+
+{{/*
+The namespace of the ConfigMaps that Grafana's sidecars load.
+*/}}
+{{- define "rollcall.grafanaNamespace" -}}
+{{ .Values.grafana.namespace | default .Release.Namespace | quote }}
+{{- end }}

@@ -5,20 +5,26 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: rollcall-grafana-datasource
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ include "rollcall.grafanaNamespace" . }}
   labels:
     {{- include "rollcall.labels" (list . "") | nindent 4 }}
     grafana_datasource: "1"
 data:
   rollcall.yaml: |
-    {{- .Files.Get "files/grafana/datasource.yaml" | replace "rollcall-aggregator.rollcall:" (printf "rollcall-aggregator.%s:" .Release.Namespace) | nindent 4 }}
+    {{- $source := .Files.Get "files/grafana/datasource.yaml" }}
+    {{- $source = replace "rollcall-aggregator.rollcall:" (printf "rollcall-aggregator.%s:" .Release.Namespace) $source }}
+    {{- /* Grafana derives $__rate_interval from this, and a shorter window may hold too few scrapes. */}}
+    {{- if .Values.scrape.enabled }}
+    {{- $source = replace "15s # the sampling interval" (.Values.scrape.interval | default "30s") $source }}
+    {{- end }}
+    {{- $source | nindent 4 }}
 ---
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: rollcall-grafana-dashboards
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ include "rollcall.grafanaNamespace" . }}
   labels:
     {{- include "rollcall.labels" (list . "") | nindent 4 }}
     grafana_dashboard: "1"

@@ -134,6 +134,11 @@ spec:
     - namespaceSelector:
         matchLabels:
           rollcall-metrics/client: "true"
+    {{- if and .Values.grafana.enabled .Values.grafana.namespace }}
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: {{ quote .Values.grafana.namespace }}
+    {{- end }}
     ports:
     - port: 8000
       protocol: TCP

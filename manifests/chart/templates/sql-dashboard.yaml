@@ -4,7 +4,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: rollcall-sql-datasource
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ include "rollcall.grafanaNamespace" . }}
   labels:
     {{- include "rollcall.labels" (list . "") | nindent 4 }}
     grafana_datasource: "1"
@@ -16,7 +16,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: rollcall-sql-dashboard
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ include "rollcall.grafanaNamespace" . }}
   labels:
     {{- include "rollcall.labels" (list . "") | nindent 4 }}
     grafana_dashboard: "1"

@@ -32,6 +32,24 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/args/-
       value: --watch-pods
+# Grafana derives $__rate_interval from timeInterval. This applies if the component grafana is listed earlier.
+- target:
+    kind: ConfigMap
+    name: rollcall-grafana-datasource
+  patch: |-
+    - op: replace
+      path: /data/rollcall.yaml
+      value: |
+        apiVersion: 1
+        datasources:
+        - name: Rollcall
+          uid: rollcall
+          type: prometheus
+          access: proxy
+          url: http://rollcall-aggregator.rollcall:8000
+          jsonData:
+            httpMethod: POST
+            timeInterval: 30s
 # kustomize cannot add up budgets. After the component two-weeks, this patch fails and prints its path.
 - target:
     kind: ConfigMap

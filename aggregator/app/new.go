@@ -193,6 +193,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	prom := prometheus.New(evaluator, alertsFor(anyone), reg)
 	if scraping != nil {
 		prom.SetScraping(scraping)
+		prom.SetScrapeInterval(cfg.Scrape.Interval)
 	}
 	prom.AddTo(open)
 	prom.WithFleet(restricted, alertsFor(callersOnly)).AddTo(callers)

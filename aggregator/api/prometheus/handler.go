@@ -27,6 +27,8 @@ type Handler struct {
 	compressing apiv1.CompressionLimit
 	queries     *prometheus.CounterVec
 	seconds     prometheus.Histogram
+
+	scrapeInterval time.Duration // 0 if scraping is off
 }
 
 // New returns a handler, and registers its metrics with reg.
@@ -49,10 +51,17 @@ func New(evaluator *promql.Evaluator, rules *alerts.Source, reg prometheus.Regis
 // SetScraping makes the handler list scraped targets. It must be called before the other methods.
 func (h *Handler) SetScraping(s Scraping) { h.scraping = s }
 
+// SetScrapeInterval sets the interval of the targets that set none. It must be called before [Handler.WithFleet]
+// and [Handler.AddTo].
+func (h *Handler) SetScrapeInterval(interval time.Duration) { h.scrapeInterval = interval }
+
 // WithFleet returns a handler for another port, which shares the metrics of h. See
 // [promql.Evaluator.WithFleet].
 func (h *Handler) WithFleet(fleet promql.Fleet, rules *alerts.Source) *Handler {
-	return &Handler{evaluator: h.evaluator.WithFleet(fleet), alerts: rules, scraping: h.scraping, started: h.started, queries: h.queries, seconds: h.seconds}
+	return &Handler{
+		evaluator: h.evaluator.WithFleet(fleet), alerts: rules, scraping: h.scraping, scrapeInterval: h.scrapeInterval,
+		started: h.started, queries: h.queries, seconds: h.seconds,
+	}
 }
 
 // AddTo adds the routes to mux. They are at the root, beside Rollcall's own /api/v1, and under

@@ -3,6 +3,7 @@ package prometheus
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"runtime"
 	"runtime/debug"
@@ -21,31 +22,45 @@ import (
 const engineVersion = "3.14.0"
 
 // Every caller may read the following four results. They therefore hold no names, no addresses,
-// and nothing that depends on the cluster or on other callers.
+// and nothing that depends on the cluster's objects or on other callers.
 
 func buildInfo() any {
 	return object{"version": engineVersion, "revision": "", "branch": "", "buildUser": "", "buildDate": "", "goVersion": runtime.Version()}
 }
 
 func (h *Handler) runtimeInfo() any {
-	return object{
+	info := object{
 		"startTime": h.started, "serverTime": time.Now().UTC(), "lastConfigTime": h.started, "reloadConfigSuccess": true,
 		"GOMAXPROCS": runtime.GOMAXPROCS(0), "GOMEMLIMIT": debug.SetMemoryLimit(-1),
 	}
+	h.addRetention(info, "storageRetention")
+	return info
 }
 
-// config returns the sampling interval as a Prometheus configuration.
+// config returns the intervals as a Prometheus configuration. Clients derive the windows of rates from
+// scrape_interval, so it is the longer of the intervals of sampling and scraping.
 func (h *Handler) config() any {
-	interval := model.Duration(h.evaluator.Settings().Resolution).String()
-	return object{"yaml": "global:\n  scrape_interval: " + interval + "\n  evaluation_interval: " + interval + "\n"}
+	const format = "global:\n  scrape_interval: %v\n  evaluation_interval: %v\n"
+	resolution := h.evaluator.Settings().Resolution
+	interval := max(resolution, h.scrapeInterval)
+	return object{"yaml": fmt.Sprintf(format, model.Duration(interval), model.Duration(resolution))}
 }
 
 // flags returns the settings that Prometheus also has, under the names of its flags.
 func (h *Handler) flags() any {
 	s := h.evaluator.Settings()
-	return object{
+	flags := object{
 		"query.lookback-delta": model.Duration(s.Lookback).String(), "query.timeout": model.Duration(s.Timeout).String(),
 		"query.max-samples": strconv.Itoa(s.MaxSamples),
+	}
+	h.addRetention(flags, "storage.tsdb.retention.time")
+	return flags
+}
+
+// addRetention adds the agents' retention to a result, once it is known. Kiali limits its time ranges to it.
+func (h *Handler) addRetention(result object, key string) {
+	if retention := h.evaluator.Retention(); retention > 0 {
+		result[key] = model.Duration(retention).String()
 	}
 }
 

@@ -1,11 +1,18 @@
 package prometheus
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
 func TestSmallRoutes(t *testing.T) {
@@ -61,6 +68,43 @@ func TestSmallRoutes(t *testing.T) {
 			h.ServeHTTP(w, httptest.NewRequest(method, "/api/v1/"+path, http.NoBody))
 			if got := "Allow: " + w.Header().Get("Allow") + "\n" + w.Body.String(); w.Code != c.status || !strings.Contains(got, c.want) {
 				t.Errorf("%s: %d %.600s, want %d %s", c.request, w.Code, got, c.status, c.want)
+			}
+		}
+	})
+}
+
+func TestStatusHasRetention(t *testing.T) {
+	still(t, func(t *testing.T) {
+		fleet := newFleet(t, 1)
+		unknown := handlerOf(fleet)
+		known := handlerOf(fleet, func(c *promql.Config) {
+			c.Retention = func() time.Duration { return 240 * time.Hour }
+		})
+		for route, key := range map[string]string{"flags": "storage.tsdb.retention.time", "runtimeinfo": "storageRetention"} {
+			if got := get(known, "/api/v1/status/"+route).Body.String(); !strings.Contains(got, key+`":"10d"`) {
+				t.Errorf("%s lacks the retention: %s", route, got)
+			}
+			if got := get(unknown, "/api/v1/status/"+route).Body.String(); strings.Contains(got, key) {
+				t.Errorf("%s has a retention that is unknown: %s", route, got)
+			}
+		}
+	})
+}
+
+func TestStatusHasScrapeInterval(t *testing.T) {
+	still(t, func(t *testing.T) {
+		fleet := newFleet(t, 1)
+		cfg := promql.Config{Resolution: 20 * time.Second, Memory: budget.NewMemory(1<<30, 1<<30)}
+		evaluator := promql.New(cfg, fleet, slog.New(slog.DiscardHandler))
+		for interval, want := range map[time.Duration]string{0: "20s", 15 * time.Second: "20s", time.Minute: "1m"} {
+			open := New(evaluator, nil, prometheus.NewRegistry())
+			open.SetScrapeInterval(interval)
+			for _, h := range []*Handler{open, open.WithFleet(fleet, nil)} {
+				mux := http.NewServeMux()
+				h.AddTo(mux)
+				if got := get(mux, "/api/v1/status/config").Body.String(); !strings.Contains(got, "scrape_interval: "+want) {
+					t.Errorf("with %v, the configuration is %s, want %s", interval, got, want)
+				}
 			}
 		}
 	})

@@ -25,6 +25,10 @@ const (
 // optionLine matches a line such as "min-severity: warning". In a URL, a slash follows the colon.
 var optionLine = regexp.MustCompile(`^([\w-]+) *[:=] *([^/ ].*)?$`)
 
+// commentedURL matches a receiver that is commented out. An indented comment must begin with the URL, because
+// a remark among a receiver's options may have a link.
+var commentedURL = regexp.MustCompile(`^(#.*| +#[ -]*\S+)://`)
+
 // readReceivers reads a file, or all files of a directory such as a mounted Secret. It returns the
 // valid receivers even if there is an error.
 func readReceivers(path string) ([]*receiver, error) {
@@ -62,14 +66,14 @@ func (l *receiverList) read(file string) {
 	}
 	var current *receiver // nil after a line that adds none, so that its token never goes to another receiver
 	for i, line := range strings.Split(text, "\n") {
+		line = strings.Map(plainSpace, line)
+		if commentedURL.MatchString(line) {
+			current = nil
+		}
 		line = bareLine(line)
 		var err error
 		switch option := optionLine.FindStringSubmatch(line); {
-		case line == "":
-		case line[0] == '#':
-			if strings.Contains(line, "://") {
-				current = nil
-			}
+		case line == "", line[0] == '#':
 		case option == nil:
 			current, err = l.add(unquote(line))
 		case current == nil:
@@ -85,7 +89,6 @@ func (l *receiverList) read(file string) {
 
 // bareLine returns a line without its indentation, the dash of a list, and a comment after a space.
 func bareLine(line string) string {
-	line = strings.Map(plainSpace, line)
 	line, _, _ = strings.Cut(line, " #")
 	line = strings.TrimSpace(line)
 	line = strings.TrimPrefix(line, "- ")

@@ -97,6 +97,8 @@ func TestOptionsOfReceivers(t *testing.T) {
 		{name: "quotes and CRLF", text: a + "header: 'x-key:a:b='\r\n\tHeader = X-Two: \"2\"\r\n", headers: `map[X-Key:[a:b=] X-Two:["2"]]`},
 		{name: "a list with no-break spaces", text: "- " + a + "  - header:\u00a0Authorization: Bearer\u00a0secret", headers: "map[Authorization:[Bearer secret]]"},
 		{name: "after a list's URL in a comment", text: a + "- # http://b.localhost/\n" + token, err: "line 3: an option must follow"},
+		{name: "after a URL in an indented comment", text: a + "  # - http://b.localhost/\n" + token, err: "line 3: an option must follow"},
+		{name: "after a remark with a link", text: a + "  # see http://b.localhost/\n" + token, headers: "map[Authorization:[Bearer secret]]"},
 		{name: "after an invalid URL", text: a + "htps://b.localhost/\n" + token, err: "line 3: an option must follow"},
 		{name: "after a URL in a comment", text: a + "# http://b.localhost/\n" + token, err: "line 3: an option must follow"},
 		{name: "without the option's name", text: a + "Authorization: Bearer secret", err: "unknown option"},

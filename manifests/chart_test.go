@@ -223,6 +223,7 @@ alerts:
   alertmanagerHeadersSecret: my-headers
   builtin: false
   disabled: [Watchdog]
+  twins: builtin
   rules: [{name: mine, rules: [{alert: Down, expr: up == 0}]}]
   rulesConfigMap: my-rules
   prometheusRules: true
@@ -322,6 +323,7 @@ func TestSchema_Slow(t *testing.T) {
 	for values, want := range map[string]string{
 		"agent: {resource: {}}":                                         "additional properties 'resource' not allowed",
 		"persistence: {type: pvc}":                                      "value must be one of 'emptyDir', 'hostPath'",
+		"alerts: {twins: mine}":                                         "at '/alerts/twins'",
 		"copies: {count: 6}":                                            "at '/copies/count'",
 		"copies: {maxDisk: 1GB}":                                        "does not match pattern",
 		"scrape: {interval: 30}":                                        "at '/scrape/interval'",

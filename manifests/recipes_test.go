@@ -27,3 +27,15 @@ func TestRecipeStatesItsDiskSpace_Slow(t *testing.T) {
 		t.Errorf("the recipe states %q, but the notes are\n%s", stated, notes)
 	}
 }
+
+// The recipe replace avoids double series and double alerts. The chart's defaults keep their released behaviour.
+func TestOnlyRecipeFollowsTheStack_Slow(t *testing.T) {
+	for values, want := range map[string]string{
+		readRecipe(t, "values-replace.yaml"):                         "--scrape-annotations=false --alert-twins=stack",
+		"{scrape: {enabled: true}, alerts: {prometheusRules: true}}": "",
+	} {
+		if got := flagsWith(rendered(t, values)[aggregators], "--scrape-annotations", "--alert-twins"); got != want {
+			t.Errorf("aggregators have %q, want %q", got, want)
+		}
+	}
+}

@@ -96,6 +96,8 @@ const (
 	// Unavailable means that the rule needs a metric that Rollcall does not have or collect, or series
 	// that it can never see.
 	Unavailable Health = "unavailable"
+	// Replaced means that the rule's twins are evaluated instead; see [Config.Twins]. The rule has no alerts.
+	Replaced Health = "replaced"
 )
 
 // A RuleStatus is a rule and the outcome of its last evaluation. Recording rules are not evaluated,
@@ -107,6 +109,8 @@ type RuleStatus struct {
 	Error string
 	// Missing lists the metrics, selectors or sources that an Unavailable rule lacks.
 	Missing []string
+	// ReplacedBy names the twins of a Replaced rule.
+	ReplacedBy []string
 	// Warning describes the data that the last evaluation lacked. It names no node.
 	Warning string
 	// Hints describes what the rule is evaluated without: selectors that can never match, metrics that no target has

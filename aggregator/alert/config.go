@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -28,6 +29,8 @@ type Config struct {
 	On bool
 	// Rules selects the sources of rules.
 	Rules rule.Config
+	// Twins is [TwinsBoth], [TwinsStack] or [TwinsBuiltin]. If it is empty, both are evaluated.
+	Twins string
 	// Interval applies to groups without an interval of their own. If it is 0, [DefaultInterval] applies.
 	Interval time.Duration
 	// Alertmanagers holds base URLs, which may contain passwords.
@@ -52,6 +55,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.On, "alerts", false, "evaluate alerting rules; implied by --alert-rules, --alert-prometheus-rules, --alertmanager and --notify-file")
 	fs.BoolVar(&c.Rules.Builtin, "alert-builtin", true, "include the built-in alerts, if alerts are on")
 	fs.StringSliceVar(&c.Rules.Disabled, "alert-disable", nil, "names of built-in alerts to leave out")
+	fs.StringVar(&c.Twins, "alert-twins", TwinsBoth, "which to evaluate if a loaded alert of kube-prometheus-stack has a built-in twin: both, stack or builtin")
 	fs.StringSliceVar(&c.Rules.Paths, "alert-rules", nil, "files or directories with rules in Prometheus' format; reloaded when they change")
 	fs.BoolVar(&c.Rules.Objects, "alert-prometheus-rules", false, "load rules from PrometheusRule objects, if that resource exists")
 	fs.StringSliceVar(&c.Rules.TrustedNamespaces, "alert-trusted-namespaces", nil, "namespaces whose PrometheusRule objects see the whole cluster, and whose monitors may select in it; others are confined to their own namespace")
@@ -73,6 +77,9 @@ func (c *Config) Validate() error {
 	errs := []error{c.Rules.Validate()}
 	if c.Interval != 0 && (c.Interval < time.Second || c.Interval%time.Second != 0) {
 		errs = append(errs, fmt.Errorf("--alert-interval %v is not a positive number of whole seconds", c.Interval))
+	}
+	if !slices.Contains([]string{"", TwinsBoth, TwinsStack, TwinsBuiltin}, c.Twins) {
+		errs = append(errs, fmt.Errorf("--alert-twins %q is not both, stack or builtin", c.Twins))
 	}
 	if c.ExternalURL != "" && !isHTTP(c.ExternalURL) {
 		errs = append(errs, fmt.Errorf("--external-url %q is not an http or https URL", c.ExternalURL))

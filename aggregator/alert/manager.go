@@ -117,6 +117,8 @@ type scheduled struct {
 	failedRules failedRules
 	// postponed counts its last evaluations that have failed with errBatchTime.
 	postponed int
+	// replacement has the twins that [Config.Twins] prefers to the rule.
+	replacement replacement
 }
 
 // New returns a Manager. cfg must be valid.
@@ -162,7 +164,7 @@ func (m *Manager) Run(ctx context.Context) {
 		if periodic {
 			m.load(ctx)
 		}
-		m.evaluate(ctx, due)
+		m.evaluateUnlessReplaced(ctx, due)
 		if ctx.Err() != nil {
 			return
 		}

@@ -96,7 +96,7 @@ type metrics struct {
 
 func newMetrics(m *Manager, reg prometheus.Registerer) metrics {
 	with := promauto.With(reg)
-	for _, health := range []Health{Unknown, OK, Failing, Unavailable} {
+	for _, health := range []Health{Unknown, OK, Failing, Unavailable, Replaced} {
 		with.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "rollcall_alert_rules", Help: "Rules, by the outcome of their last evaluation.", ConstLabels: prometheus.Labels{"health": string(health)},
 		}, func() float64 { return float64(m.CountRules(health)) })

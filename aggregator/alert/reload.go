@@ -25,14 +25,15 @@ func (m *Manager) reload(now time.Time) bool {
 	}
 	m.loaded, m.groups = loaded, nil
 	m.analysis.update(&m.cfg, loaded)
-	keys, twins := map[string]bool{}, map[string]int{}
+	keys := map[string]bool{}
+	namesakes := map[string]int{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
 		for _, definition := range g.Rules {
 			first := ruleKey(&g.Group, definition, 0)
-			key := ruleKey(&g.Group, definition, twins[first])
-			twins[first]++
+			key := ruleKey(&g.Group, definition, namesakes[first])
+			namesakes[first]++
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule = definition
@@ -47,6 +48,7 @@ func (m *Manager) reload(now time.Time) bool {
 		m.groups = append(m.groups, g)
 	}
 	m.analyze("")
+	pairTwins(m.groups, m.cfg.Twins)
 	failing := failingSources(m.env.Rules.Errors())
 	for key, r := range m.rules {
 		if !keys[key] && r.needs != nil {
@@ -71,14 +73,14 @@ func (m *Manager) ruleOf(key string) *scheduled {
 	return m.rules[key]
 }
 
-// ruleKey returns a key that identifies a rule in all aggregators. twins is the number of earlier rules with
+// ruleKey returns a key that identifies a rule in all aggregators. namesakes is the number of earlier rules with
 // the same group, name and labels.
-func ruleKey(g *rule.Group, r rule.Rule, twins int) string {
+func ruleKey(g *rule.Group, r rule.Rule, namesakes int) string {
 	set := labels.FromMap(r.Labels)
 	if g.Source == rule.FromBuiltin {
 		set = set.WithoutEmpty() // Release 52dc209 stores PodsUnschedulable without its empty label.
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, set, twins))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, set, namesakes))
 	return hex.EncodeToString(sum[:12])
 }
 

@@ -20,7 +20,7 @@ func (m *Manager) backfill(ctx context.Context) {
 	now := m.started.Add(-m.env.Delay)
 	m.started = now.Add(-m.cfg.Backfill - m.cfg.Interval)
 	for left := backfillSteps; left >= 0; left-- {
-		m.evaluate(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
+		m.evaluateUnlessReplaced(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
 	}
 	m.record(now)
 }

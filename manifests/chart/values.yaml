@@ -374,6 +374,9 @@ alerts: &alerts
   builtin: true
   # Names of built-in alerts to leave out.
   disabled: []
+  # Which to evaluate if a loaded alert of kube-prometheus-stack has a built-in twin: both, stack or
+  # builtin. See docs/alerts-details.md.
+  twins: both
   # Groups of rules, as under the key groups of a Prometheus rule file.
   rules: []
   # A ConfigMap in the release's namespace with rule files.

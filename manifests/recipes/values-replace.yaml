@@ -28,6 +28,8 @@ alerts:
   prometheusRules: true
   # The namespace of kube-prometheus-stack. Its rules and monitors see the whole cluster.
   trustedNamespaces: [monitoring]
+  # Where one of the stack's alerts is loaded, it replaces the built-in alert for the same fault.
+  twins: stack
 
 # A data source and dashboards for your Grafana. Once its namespace exists, name it in grafana.namespace.
 grafana:

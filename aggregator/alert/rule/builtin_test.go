@@ -248,5 +248,16 @@ under "kept". Each has the annotations `+"`summary`, `description`, `action` and
 To change an alert, name it in `+"`--alert-disable`"+`, and copy its expression into a rule file. The copy lacks what
 [only built-in alerts do](../alerts-details.md#built-in-alerts).
 
-`+golden.Header("alert", "severity", "for", "kept", "meaning")+table.String()+details.String())
+`+golden.Header("alert", "severity", "for", "kept", "meaning")+table.String()+twinsSection()+details.String())
+}
+
+func twinsSection() string {
+	var section strings.Builder
+	section.WriteString("\n## Twins\n\nThese alerts report the same faults. You can [choose which are evaluated](../alerts-details.md#twins).\n")
+	section.WriteString("A built-in alert in two rows is replaced by the twin in the first.\n\n")
+	section.WriteString(golden.Header("kube-prometheus-stack", "built-in"))
+	for _, twin := range rule.Twins() {
+		section.WriteString(golden.Row(twin.Stack, strings.Join(twin.Builtin, ", ")))
+	}
+	return section.String()
 }

@@ -63,7 +63,7 @@ type Rule struct {
 	Labels labels.Labels `json:"labels"`
 	*AlertingRule
 	// Health is never [alert.Unavailable], which clients of Prometheus do not know. Such a rule
-	// is [alert.Failing], and has Missing.
+	// is [alert.Failing], and has Missing. Likewise, an [alert.Replaced] rule is [alert.OK], and has ReplacedBy.
 	Health         alert.Health `json:"health"`
 	LastError      string       `json:"lastError,omitempty"`
 	EvaluationTime float64      `json:"evaluationTime"`
@@ -71,6 +71,8 @@ type Rule struct {
 
 	// Missing lists the metrics, selectors or sources without which the rule is not evaluated.
 	Missing []string `json:"missing,omitempty"`
+	// ReplacedBy names the twins that are evaluated instead of the rule.
+	ReplacedBy []string `json:"replacedBy,omitempty"`
 	// Warning describes the data that the last evaluation lacked, and the selectors that can never match.
 	Warning string `json:"warning,omitempty"`
 }
@@ -192,6 +194,10 @@ func newRule(s alert.RuleStatus) Rule {
 	}
 	if r.Health == alert.Unavailable {
 		r.Health = alert.Failing
+	}
+	if r.Health == alert.Replaced {
+		r.Health = alert.OK
+		r.ReplacedBy = s.ReplacedBy
 	}
 	if s.Alert != "" {
 		r.Type, r.AlertingRule = Alerting, &AlertingRule{

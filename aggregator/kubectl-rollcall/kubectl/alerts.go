@@ -170,6 +170,8 @@ func readRules(ctx context.Context, c *client.Client, namespace string) (*ruleRe
 // ruleState returns one word for the health and the state of a rule.
 func ruleState(r alerts.Rule) string {
 	switch {
+	case len(r.ReplacedBy) > 0:
+		return string(alert.Replaced)
 	case len(r.Missing) > 0:
 		return string(alert.Unavailable)
 	case r.Health == alert.Failing:

@@ -30,6 +30,7 @@ func alertingAggregator(t *testing.T) string {
 		"rules": `"enabled":true,"loadErrors":[{"file":"b.yaml","error":"line 3: unknown field","stale":true}],"groups":[{"name":"g","file":"a.yaml","rules":[
 			{"type":"alerting","name":"Large","query":"a\n> 1","state":"firing","duration":300,"health":"ok","warning":"1 node is missing"},
 			{"type":"alerting","name":"NoLeader","query":"b","state":"inactive","health":"err","missing":["b"],"lastError":"Rollcall does not have b"},
+			{"type":"alerting","name":"JobFailed","query":"j","state":"inactive","health":"ok","replacedBy":["KubeJobFailed"]},
 			{"type":"recording","name":"c:d","query":"c","health":"ok"}]}]`,
 		"Large": `"rules":[{"fired":3,"seconds":5400,"total":2,"warnings":["node-3 is missing"],"alerts":[
 			{` + pod + `,"fired":2,"seconds":3600,"periods":[{"from":"2026-11-21T03:12:00Z"}]}]}]`,

@@ -17,7 +17,12 @@ type sharedNotes struct {
 	paragraphs []table
 }
 
-func ruleNote(r alerts.Rule) string { return cmp.Or(r.LastError, r.Warning) }
+func ruleNote(r alerts.Rule) string {
+	if len(r.ReplacedBy) > 0 {
+		return "alerts.twins chooses " + strings.Join(r.ReplacedBy, " and ") + " instead"
+	}
+	return cmp.Or(r.LastError, r.Warning)
+}
 
 // findSharedNotes numbers the notes in the order of their first rules.
 func findSharedNotes(rules alerts.Rules) sharedNotes {

@@ -170,6 +170,9 @@ spec:
         {{- with $alerts.disabled }}
         - {{ join "," . | print "--alert-disable=" | quote }}
         {{- end }}
+        {{- if ne ($alerts.twins | default "both") "both" }}
+        - --alert-twins={{ $alerts.twins }}
+        {{- end }}
         {{- range $alerts.alertmanagers }}
         - {{ print "--alertmanager=" . | quote }}
         {{- end }}

@@ -50,6 +50,7 @@ declare global {
     annotations?: Labels;
     missing?: string[];
     lastError?: string;
+    replacedBy?: string[];
     warning?: string;
     chart?: RuleChart;
   }

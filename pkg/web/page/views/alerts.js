@@ -56,13 +56,24 @@ const namedRules = 3;
 const formatted = number => number.toLocaleString('en');
 
 /** @param {Rule} rule */
-const noteOf = ({ lastError, warning }) => lastError ?? warning ?? '';
+function noteOf({ replacedBy, lastError, warning }) {
+  if (replacedBy) return `The setting alerts.twins chooses ${replacedBy.join(' and ')} instead`;
+  return lastError ?? warning ?? '';
+}
+
+/** @param {Rule} rule */
+function statusOf({ replacedBy, missing, health, state }) {
+  if (replacedBy) return 'replaced';
+  if (missing) return 'lacks a metric';
+  return { err: 'failing', unknown: 'not evaluated yet', ok: state ?? 'recording' }[health];
+}
 
 /**
  * @param {Rule} rule
  * @returns {string} the class of its row
  */
 function toneOf(rule) {
+  if (rule.replacedBy) return 'quiet';
   if (rule.health === 'err' && !rule.missing) return 'critical';
   return noteOf(rule) || rule.state === 'firing' ? 'warning' : 'quiet';
 }
@@ -198,16 +209,18 @@ export class AlertsView {
   /** @param {number} loadErrors */
   showStatus(loadErrors) {
     const { rules } = this;
-    const evaluated = rules.filter(rule => rule.health === 'ok');
+    const evaluated = rules.filter(rule => rule.health === 'ok' && !rule.replacedBy);
+    const replaced = rules.filter(rule => rule.replacedBy).length;
     const partial = evaluated.filter(rule => rule.warning).length;
     // A rule that lacks a metric is no fault, because some sources are off by default.
     const isFaulty = rules.some(rule => rule.health === 'err' && !rule.missing) || partial + loadErrors > 0;
     const parts = [
       `${formatted(evaluated.length)} of ${count(rules.length, 'rule')} evaluated`,
+      replaced && `${formatted(replaced)} replaced by twins`,
       partial && `${formatted(partial)} with incomplete data`,
       loadErrors && `${count(loadErrors, 'source')} failed to load`,
     ];
-    const verdict = evaluated.length === rules.length ? 'complete' : '';
+    const verdict = evaluated.length + replaced === rules.length ? 'complete' : '';
     this.page.showStatus(parts.filter(Boolean).join(', '), isFaulty ? 'incomplete' : verdict);
   }
 
@@ -435,8 +448,7 @@ export class AlertsView {
    * @param {string} [note]
    */
   rule(rule, list, note = noteOf(rule)) {
-    const { key, name, file, query, state = 'recording', health, missing, duration: wait } = rule;
-    const status = missing ? 'lacks a metric' : { err: 'failing', unknown: 'not evaluated yet', ok: state }[health];
+    const { key, name, file, query, duration: wait } = rule;
     const origin = file === 'builtin' ? 'Built-in rule' : `Rule from ${file}`;
     const href = write({ path: ['query'], time: this.page.state.time, options: { q: query } });
     const details = this.details(list + key, wait ? `${origin}, fires after ${duration(wait)}` : origin, () =>
@@ -447,7 +459,7 @@ export class AlertsView {
       { class: toneOf(rule) },
       h('span', { class: 'type' }, name),
       h('div', {}, note && sentence(note), details),
-      h('span', { class: 'since' }, status),
+      h('span', { class: 'since' }, statusOf(rule)),
     );
   }
 }

@@ -1,0 +1,58 @@
+package rule
+
+import "slices"
+
+// A Twin is an alert of kube-prometheus-stack, with the built-in alerts that together report the same faults.
+type Twin struct {
+	Stack   string
+	Builtin []string
+}
+
+// Twins returns all twins. It omits the alerts of the stack that cover more than built-in ones, such as
+// KubePodNotReady. If a built-in alert is in several entries, the first is the closest.
+func Twins() []Twin {
+	return []Twin{
+		{"Watchdog", []string{"Watchdog"}},
+		{"TargetDown", []string{"ScrapeTargetDown"}},
+		{"KubePodCrashLooping", []string{"ContainerCrashLooping"}},
+		{"KubeContainerWaiting", []string{"ContainerCannotStart", "PodStuckStarting"}},
+		{"KubeDeploymentReplicasMismatch", []string{"DeploymentReplicasMissing"}},
+		{"KubeDeploymentRolloutStuck", []string{"DeploymentRolloutStuck"}},
+		{"KubeStatefulSetReplicasMismatch", []string{"StatefulSetReplicasMissing", "StatefulSetRolloutStuck"}},
+		{"KubeDaemonSetRolloutStuck", []string{"DaemonSetRolloutStuck", "DaemonSetPodsMissing"}},
+		{"KubeJobFailed", []string{"JobFailed", "CronJobFailing"}},
+		{"KubeHpaMaxedOut", []string{"AutoscalerAtMaximum"}},
+		{"CPUThrottlingHigh", []string{"ContainerCPUThrottled"}},
+		{"KubePersistentVolumeFillingUp", []string{"VolumeFillingUp", "VolumeAlmostFull"}},
+		{"KubePersistentVolumeInodesFillingUp", []string{"VolumeRunningOutOfInodes", "VolumeAlmostOutOfInodes"}},
+		{"KubeNodeNotReady", []string{"NodeNotReady"}},
+		{"KubeletInstanceUnreachable", []string{"NodeNotReady", "RollcallNodesMissing"}},
+		{"KubeNodePressure", []string{"NodeUnderPressure"}},
+		{"NodeCPUHighUsage", []string{"NodeCPUSaturated"}},
+		{"NodeMemoryHighUtilization", []string{"NodeMemorySaturated"}},
+		{"NodeFilesystemSpaceFillingUp", []string{"NodeDiskFillingUp"}},
+		{"NodeFilesystemAlmostOutOfSpace", []string{"NodeDiskAlmostFull"}},
+		{"NodeFilesystemFilesFillingUp", []string{"NodeDiskRunningOutOfInodes"}},
+		{"NodeFilesystemAlmostOutOfFiles", []string{"NodeDiskAlmostOutOfInodes"}},
+	}
+}
+
+// StackTwinOf returns the alert of kube-prometheus-stack that can replace a built-in alert, or "".
+func StackTwinOf(builtin string) string {
+	for _, twin := range Twins() {
+		if slices.Contains(twin.Builtin, builtin) {
+			return twin.Stack
+		}
+	}
+	return ""
+}
+
+// BuiltinTwinsOf returns the built-in alerts that together can replace an alert of kube-prometheus-stack, or nil.
+func BuiltinTwinsOf(stack string) []string {
+	for _, twin := range Twins() {
+		if twin.Stack == stack {
+			return twin.Builtin
+		}
+	}
+	return nil
+}

@@ -101,6 +101,7 @@ func (u *usage) switchToReplaceRecipe() {
 	u.servesTop(serviceOfMetricsServer)
 	u.hasSeries(`up{job="checkout"} == 1`, `up{job="coredns"} == 1`, `node_network_up`, `ALERTS{alertname="ClusterHasNodes"}`)
 	d.run("2. Compare", 0)
+	u.prints("kubectl get configmaps --namespace monitoring --selector grafana_datasource --output name", "configmap/")
 	u.prints("helm test rollcall --namespace rollcall", "nodes with series of the source kubelet: 2")
 	d.run("3. Send alerts", 0)
 	for _, alert := range []string{watchdog, "ClusterHasNodes", "ClusterHasPods"} {
@@ -109,10 +110,11 @@ func (u *usage) switchToReplaceRecipe() {
 	d.run("3. Send alerts", 1)
 	u.awaitMessage(direct, "ClusterHasNodes")
 
-	d = u.manual("docs/replace-metrics-server.md")
-	d.run("3. Switch", 0)
-	d.run("With Helm", 1)
-	d.run("6. Remove metrics-server", 0)
+	u.eventually("the checks before the switch", func(context.Context) error { // The aggregators have just been replaced.
+		_, err := d.try("5. Replace metrics-server", 0)
+		return err
+	})
+	d.run("5. Replace metrics-server", 1, 2)
 	u.servesTop(serviceOfRollcall)
 	if got := direct.named("ClusterHasPods"); len(got) > 0 {
 		u.Errorf("min-severity has not dropped the info alert: %v", got)

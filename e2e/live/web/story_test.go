@@ -30,6 +30,7 @@ func TestStory_Slow(t *testing.T) {
 		{"which alerts are firing", testAlerts},
 		{"which alerts are silenced", testSilences},
 		{"which alerts do many SLOs have", testManySLOs},
+		{"which rules are replaced", testTwins},
 		{"links of alerts", testAlertLinks},
 		{"how full is the volume", testVolume},
 		{"when is the next kill", testLeak},

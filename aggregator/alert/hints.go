@@ -31,7 +31,7 @@ func (n *needs) caveat(c Catalogue) string {
 		return fmt.Sprintf(text, hint)
 	}
 	if jobs := n.unscrapedJobs(c.Scraped()); len(jobs) > 0 && n.absence {
-		return fmt.Sprintf(text, "Rollcall has not scraped the job "+jobs[0]+" recently, and cannot unless it runs as pods")
+		return fmt.Sprintf(text, "Rollcall has not scraped the job "+jobs[0]+" recently; kubectl rollcall targets shows why")
 	}
 	return ""
 }

@@ -66,7 +66,7 @@ func TestLargeAnnotationsDoNotDisplaceThoseOfPrometheus(t *testing.T) {
 		p.Annotations[fmt.Sprint("a", i)] = strings.Repeat("x", 100)
 	}
 	got := convertPod(p).Annotations
-	if got.Get("prometheus.io/scrape") != "true" || got.Get("document") != "" || got.Get("a0") == "" || got.Get("a999") != "" {
+	if got.Get("prometheus.io/scrape") != "true" || got.Get("document") != monitor.LongValue || got.Get("a0") == "" || got.Get("a999") != "" {
 		t.Errorf("got %v", got)
 	}
 }

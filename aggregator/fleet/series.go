@@ -74,8 +74,7 @@ type seriesOperation struct {
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome
-	// origins are those that nodes have reported; see [eval.Report.Origins].
-	origins map[uint64]bool
+	origins origins
 	// concerned has the nodes that may have or lack its scraped series.
 	concerned []string
 }
@@ -146,6 +145,7 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration
 			o.outcome.Coverage.LeftOut = o.leftOut
 		}
 		slices.Sort(o.outcome.Skipped)
+		o.origins.report(&o.outcome)
 		outcomes[i] = o.outcome
 	}
 	return outcomes, nil

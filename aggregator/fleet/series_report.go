@@ -37,7 +37,7 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 		if slices.Contains(reply.Skipped, sentAs) {
 			o.outcome.Skipped = append(o.outcome.Skipped, from.node)
 		}
-		o.addOrigins(reply.Origins[sentAs])
+		o.origins.add(reply.Origins[sentAs])
 	}
 	// The series of /proc and of targets go on while the kubelet is down.
 	if isStored || o.sent.Checked && reply.Scrapes != nil || reply.Complete(&o.sent) {
@@ -70,24 +70,6 @@ func (o *seriesOperation) reportUncollected(c *coverage.Coverage, from *nodeQuer
 			o.outcome.Disabled = map[string]map[labelled.Source]period.Set{}
 		}
 		o.outcome.Disabled[from.node] = disabled
-	}
-}
-
-// maxOrigins limits the origins of an operation to about 40 MiB. 150,000 pods that are replaced ten times a day stay below it.
-const maxOrigins = 2 << 20
-
-// addOrigins adds the distinct origins of one node. If they are too many to compare, any series may have moved.
-func (o *seriesOperation) addOrigins(hashes []uint64) {
-	if len(hashes) >= eval.MaxOrigins || len(o.origins)+len(hashes) > maxOrigins {
-		o.outcome.Moved = true
-		return
-	}
-	if o.origins == nil && len(hashes) > 0 {
-		o.origins = map[uint64]bool{}
-	}
-	for _, hash := range hashes {
-		o.outcome.Moved = o.outcome.Moved || o.origins[hash]
-		o.origins[hash] = true
 	}
 }
 

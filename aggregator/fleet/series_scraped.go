@@ -79,6 +79,6 @@ func (r *seriesRun) addZeros(ctx context.Context, o *seriesOperation, outage eva
 	if err != nil {
 		return err
 	}
-	o.addOrigins(report.Origins[0])
+	o.origins.add(report.Origins[0])
 	return o.merger.Add(o.filter.Apply(records)...)
 }

@@ -8,138 +8,158 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// Nodes cannot aggregate a series at the steps whose windows lie on several of them. A pushdown searches for those steps,
-// and computes only them from samples. Near a move, the API server's histograms would otherwise exceed the limit of
-// samples in any long query.
-
 const (
 	// shortestSearch is the length of steps that are not divided further. Their samples cost less than another request.
 	shortestSearch = 15 * time.Minute
-	// maxSearches limits the divisions of a pushdown, each of which is a request. A move in a day takes three.
+	// maxSearches limits the divisions of a pushdown, each of which is a request. A move in a day takes up to three.
 	maxSearches = 16
-	// The samples are read in up to maxShards requests, each with the limit of samples ÷ shardDivisor.
-	maxShards, shardDivisor = 32, 4
+	// A shard has the limit of samples ÷ shardDivisor. That allows for uneven shards, and fits into the response of one node.
+	shardDivisor = 4
+	// maxShards limits the shards of a pushdown. A node reads its series again for each.
+	maxShards = 64
 )
 
-// mendMoved replaces the parts in which a series may have moved between nodes.
-func (p *pushdown) mendMoved(ctx context.Context, q *querier) error {
-	searches := 0
-	for i := 0; i < len(p.parts); {
-		found := p.parts[i]
-		if !found.outcome.Moved {
-			i++
-			continue
+// A repair corrects a pushdown whose series have moved. Nodes cannot aggregate those at the steps whose windows lie on several
+// of them, so the aggregator computes them from samples. If these are many, as with the API server's histograms, it first
+// searches for such steps.
+type repair struct {
+	q *querier
+	// searches and shards count the requests so far.
+	searches, shards uint64
+}
+
+// repairMoved replaces the parts in which a series may have moved between nodes.
+func (p *pushdown) repairMoved(ctx context.Context, q *querier) error {
+	r := repair{q: q}
+	for {
+		i := slices.IndexFunc(p.parts, (*part).hasMoved)
+		if i < 0 {
+			return nil
 		}
-		found.release()
-		var replacements []*part
-		var err error
-		if found.isDivisible() && searches < maxSearches {
-			searches++
-			replacements = found.divide(q)
-			err = q.runBatch(ctx, replacements)
-		} else {
-			replacements = []*part{q.newPart(found.op, found.first)}
-			err = replacements[0].computeFromSamples(ctx, q)
-		}
+		p.parts[i].release()
+		replacements, err := r.replace(ctx, p.parts[i])
 		p.parts = slices.Replace(p.parts, i, i+1, replacements...)
+		if _, ok := errors.AsType[*TooManySamplesError](err); ok {
+			const format = "%w; nodes could not aggregate %s, because several have series with the same instance, job, namespace and pod"
+			return fmt.Errorf(format, err, p.Op.Matchers.Required(model.NameLabel))
+		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-// isDivisible reports whether a single move leaves many of the part's steps unaffected.
-func (p *part) isDivisible() bool {
-	return p.op.End-p.op.Start > max(2*p.op.Window, shortestSearch).Milliseconds()
-}
+func (p *part) hasMoved() bool { return p.outcome.Moved }
 
-// divide returns parts with the same steps, which fit into one request.
-func (p *part) divide(q *querier) (all []*part) {
-	steps := (p.op.Steps() + maxFetches - 1) / maxFetches
-	for i, op := range plan.Divide(p.op, steps) {
-		all = append(all, q.newPart(op, p.first+i*steps))
-	}
-	return all
-}
-
-// computeFromSamples sets the result of the part, from the joined series of all nodes.
-func (p *part) computeFromSamples(ctx context.Context, q *querier) error {
+// replace returns parts with the steps of one that has moved series. They may have some too.
+func (r *repair) replace(ctx context.Context, p *part) ([]*part, error) {
 	samples := p.op.Samples()
-	shards, err := q.countShards(ctx, &samples)
+	samples.Subset.Only = p.outcome.SharedOrigins
+	shards, err := r.countShards(ctx, &samples)
 	if err != nil {
-		return explainMoved(err, &samples)
+		return nil, err
 	}
-	result := p.newMerger(q.cfg.MaxSamples)
-	var covered coverage.Union
-	for i := range shards {
-		samples.Shard = eval.Shard{Index: i, Count: shards}
-		outcome, err := q.addShard(ctx, samples, result)
-		if err != nil {
-			return explainMoved(err, &samples)
-		}
-		covered.Add(&outcome.Coverage)
-		outcome.Holes = outcome.Holes.Union(p.outcome.Holes)
-		outcome.Provisional = outcome.Provisional || p.outcome.Provisional
-		outcome.Coarse = outcome.Coarse || p.outcome.Coarse
-		p.outcome = outcome
+	isDivisible := p.op.End-p.op.Start > max(2*p.op.Window, shortestSearch).Milliseconds()
+	if shards > 1 && isDivisible && r.searches < maxSearches {
+		return r.search(ctx, p)
 	}
-	if shards > 1 {
-		p.outcome.Coverage = covered.Coverage()
+	r.shards += shards
+	if r.shards > maxShards {
+		return nil, &TooManySamplesError{r.q.cfg.MaxSamples}
 	}
-	p.groups = result.Groups()
-	return p.outcomeMemory.Reserve(p.outcome.Bytes())
+	samples.Subset.Shards = shards
+	repaired := r.q.newPart(p.op, p.first)
+	return []*part{repaired}, r.compute(ctx, repaired, samples)
 }
 
 // countShards returns the number of requests for the samples of a selection.
-func (q *querier) countShards(ctx context.Context, samples *eval.Operation) (uint64, error) {
-	length := time.Duration(samples.End-samples.Start+1) * time.Millisecond
-	if length <= shortestSearch {
-		return 1, nil
-	}
+func (r *repair) countShards(ctx context.Context, samples *eval.Operation) (uint64, error) {
 	counter := eval.NewMerger(eval.Operation{
-		Kind: eval.Aggregate, Scraped: true, Matchers: samples.Matchers, Start: samples.End, End: samples.End,
-		Window: length, Function: "count_over_time", Operator: aggregate.Sum,
-	}, q.cfg.MaxSamples)
-	if _, err := q.runSeries(ctx, counter); err != nil {
+		Kind: eval.Aggregate, Scraped: true, Matchers: samples.Matchers, Subset: samples.Subset, Start: samples.End, End: samples.End,
+		Window: time.Duration(samples.End-samples.Start+1) * time.Millisecond, Function: "count_over_time", Operator: aggregate.Sum,
+	}, r.q.cfg.MaxSamples)
+	if _, err := r.q.runSeries(ctx, counter); err != nil {
 		return 0, err
 	}
 	shards := uint64(1)
 	for _, total := range counter.Groups() {
-		shards += uint64(total.Values[0] * shardDivisor / float64(q.cfg.MaxSamples))
-	}
-	if shards > maxShards {
-		return 0, &TooManySamplesError{q.cfg.MaxSamples}
+		shards += uint64(total.Values[0] * shardDivisor / float64(r.q.cfg.MaxSamples))
 	}
 	return shards, nil
 }
 
-// addShard selects some series, and adds their aggregate to a result.
-func (q *querier) addShard(ctx context.Context, samples eval.Operation, result *eval.Merger) (eval.Outcome, error) {
-	memory := q.newSet()
+// search divides the steps of a part, and lets nodes compute them in one request.
+func (r *repair) search(ctx context.Context, p *part) (all []*part, _ error) {
+	r.searches++
+	steps := (p.op.Steps() + maxFetches - 1) / maxFetches
+	for i, op := range plan.Divide(p.op, steps) {
+		all = append(all, r.q.newPart(op, p.first+i*steps))
+	}
+	return all, r.q.runBatch(ctx, all)
+}
+
+// compute sets the result of a part from the samples of its moved series. Nodes aggregate the others.
+func (r *repair) compute(ctx context.Context, p *part, samples eval.Operation) error {
+	ofNodes := *p
+	ofNodes.op.Subset.Except = samples.Subset.Only
+	result := ofNodes.newMerger(r.q.cfg.MaxSamples)
+	var outcomes []eval.Outcome
+	if len(samples.Subset.Only) > 0 {
+		var err error
+		outcomes, err = r.q.runSeries(ctx, result)
+		if err != nil {
+			return err
+		}
+		if outcomes[0].Moved { // Further series have just moved.
+			p.outcome = eval.Outcome{Moved: true}
+			return nil
+		}
+	}
+	for shard := range samples.Subset.Shards {
+		samples.Subset.Shard = shard
+		outcome, err := r.addSamples(ctx, samples, result)
+		if err != nil {
+			return err
+		}
+		outcomes = append(outcomes, outcome)
+	}
+	p.groups = result.Groups()
+	p.outcome = uniteOutcomes(outcomes)
+	return p.outcomeMemory.Reserve(p.outcome.Bytes())
+}
+
+// addSamples selects some series, and adds their aggregate to a result.
+func (r *repair) addSamples(ctx context.Context, samples eval.Operation, result *eval.Merger) (eval.Outcome, error) {
+	memory := r.q.newSet()
 	defer memory.Release()
-	merger := eval.NewMerger(samples, q.cfg.MaxSamples)
+	merger := eval.NewMerger(samples, r.q.cfg.MaxSamples)
 	merger.Charge(memory.Reserve)
-	outcomes, err := q.runSeries(ctx, merger)
+	outcomes, err := r.q.runSeries(ctx, merger)
 	if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok {
-		return eval.Outcome{}, &TooManySamplesError{q.cfg.MaxSamples}
+		return eval.Outcome{}, &TooManySamplesError{r.q.cfg.MaxSamples}
 	}
 	if err != nil {
 		return eval.Outcome{}, err
 	}
-	isOutside := func(s labelled.Series) bool { return !samples.Shard.Has(s.Labels) } // Older agents return all.
-	return outcomes[0], result.AddWhole(ctx, slices.DeleteFunc(merger.Series(), isOutside))
+	return outcomes[0], result.AddWhole(ctx, merger.Series())
 }
 
-// explainMoved adds to an error why the samples of a selection were needed.
-func explainMoved(err error, samples *eval.Operation) error {
-	const format = "%w; nodes could not aggregate %s, because several may have series with the same instance, job, namespace and pod"
-	return fmt.Errorf(format, err, samples.Matchers.Required(model.NameLabel))
+// uniteOutcomes returns the outcome of some operations on scraped series that differ only in their subsets.
+func uniteOutcomes(all []eval.Outcome) eval.Outcome {
+	united := all[0]
+	var covered coverage.Union
+	for i := range all {
+		covered.Add(&all[i].Coverage)
+		united.Holes = united.Holes.Union(all[i].Holes)
+		united.Provisional = united.Provisional || all[i].Provisional
+		united.Coarse = united.Coarse || all[i].Coarse
+	}
+	united.Coverage = covered.Coverage()
+	return united
 }

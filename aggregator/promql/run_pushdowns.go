@@ -83,7 +83,7 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 		return err
 	}
 	for _, p := range uncached {
-		if err := p.mendMoved(ctx, q); err != nil {
+		if err := p.repairMoved(ctx, q); err != nil {
 			return err
 		}
 		if err := p.join(); err != nil {

@@ -170,10 +170,11 @@ func TestRemoteTargetsMoveWithoutLoss(t *testing.T) {
 		r.wantComplete(350, databaseQueries()...)
 		r.wantComplete(1800, `sum(node_load1{job="db"})`)
 
-		r.flags = append(r.flags, "--promql-max-samples=500") // The following windows have more.
+		r.flags = append(r.flags, "--promql-max-samples=1000") // These queries need several shards, or a search.
 		r.restartAggregators()
 		r.wait(30 * time.Second)
 		r.wantComplete(r.second(), `sum(count_over_time(db_open[27m])) / 54`, `sum(increase(db_queries_total[27m])) / 3240`)
+		r.wantComplete(r.second()-1200, `sum(rate(db_queries_total[4m])) / 2`)
 
 		r.configure()
 		r.wait(time.Minute)

@@ -85,7 +85,7 @@ func (c *Client) canRun(node string, r *eval.Request) bool {
 	if r.ReadsScraped() {
 		need |= roster.CanServeScraped
 	}
-	if r.ComputesQuantiles() {
+	if r.ComputesQuantiles() || r.HasSubsets() {
 		need |= roster.CanComputeQuantiles
 	}
 	if r.ReadsSummary() {

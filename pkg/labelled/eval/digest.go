@@ -3,6 +3,7 @@ package eval
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -108,7 +109,7 @@ func (n *Node) readDigested(ctx context.Context, o *Operation, ended int64) ([]*
 			n.Digests.put(key, nil)
 		}
 	}
-	return r.series, nil
+	return slices.DeleteFunc(r.series, func(g *Group) bool { return !o.Subset.has(g.Labels) }), nil
 }
 
 func (r *digestRead) setStep(ctx context.Context, step int) error {
@@ -162,6 +163,7 @@ func (r *digestRead) digestsOf(ctx context.Context, s span) ([]digestedSeries, e
 		return found, nil
 	}
 	part := *r.Operation
+	part.Subset = Subset{} // All subsets share the digests.
 	part.Start, part.End = s.to, s.to
 	part.Window = time.Duration(s.to-s.from) * time.Millisecond
 	err := r.node.read(ctx, &part, r.ended, func(series *labelled.Series) error {

@@ -19,15 +19,42 @@ import (
 // needsWholeSeries reports whether the result is wrong if two nodes each compute a part of a series.
 func (o *Operation) needsWholeSeries() bool { return o.Scraped && o.Kind == Aggregate }
 
-// A Shard is one of Count parts of the series, by a hash of their labels. The zero Shard has all series.
-type Shard struct {
-	Index uint64 `json:"index"`
-	Count uint64 `json:"count"`
+// MaxMoved limits the origins that a [Subset] lists, to about 20 kB.
+const MaxMoved = 1024
+
+// A Subset limits an operation to some of its series. The zero Subset has all.
+type Subset struct {
+	// Only, if not empty, has the origins of the series, and Except those of the others. Both are sorted.
+	Only   []uint64 `json:"only,omitempty"`
+	Except []uint64 `json:"except,omitempty"`
+	// Shard is the index of one of Shards parts, into which a hash of their labels divides the series.
+	Shard  uint64 `json:"shard,omitempty"`
+	Shards uint64 `json:"shards,omitempty"`
 }
 
-// Has reports whether a series is in the shard.
-func (s Shard) Has(series labels.Labels) bool {
-	return s.Count <= 1 || labels.StableHash(series)%s.Count == s.Index
+// IsZero reports whether the subset has all series.
+func (s Subset) IsZero() bool { return len(s.Only)+len(s.Except) == 0 && s.Shards <= 1 }
+
+func (s Subset) has(series labels.Labels) bool {
+	if s.IsZero() {
+		return true
+	}
+	origin, _ := originOf(series, nil)
+	_, isListed := slices.BinarySearch(s.Only, origin)
+	if s.excepts(origin) || len(s.Only) > 0 && !isListed {
+		return false
+	}
+	return s.Shards <= 1 || labels.StableHash(series)%s.Shards == s.Shard
+}
+
+func (s Subset) excepts(origin uint64) bool {
+	_, found := slices.BinarySearch(s.Except, origin)
+	return found
+}
+
+// originOf returns the origin of a series, and the buffer for the next call.
+func originOf(series labels.Labels, buffer []byte) (uint64, []byte) {
+	return series.HashForLabels(buffer, "instance", "job", model.NamespaceLabel, model.PodLabel) // They are sorted.
 }
 
 // Samples returns the [Select] of the points from which [Merger.AddWhole] computes an aggregate of scraped series.
@@ -78,7 +105,7 @@ func (s *originSet) add(series labels.Labels) {
 		return
 	}
 	var hash uint64
-	hash, s.buffer = series.HashForLabels(s.buffer, "instance", "job", model.NamespaceLabel, model.PodLabel) // They are sorted.
+	hash, s.buffer = originOf(series, s.buffer)
 	if s.hashes == nil {
 		s.hashes = map[uint64]bool{}
 	}
@@ -105,7 +132,7 @@ func joinMoved(all []labelled.Series) []labelled.Series {
 	return joined
 }
 
-// A partPoint is a point of the part with an index.
+// A partPoint is a point, with the index of its part.
 type partPoint struct {
 	aggregate.Point
 	part int

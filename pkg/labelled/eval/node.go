@@ -101,7 +101,7 @@ func (n *Node) runOperation(ctx context.Context, r *Request, i int, report *Repo
 			record = appendGroup(record[:0], o, part)
 			return yield(record)
 		})
-		report.setOrigins(i, n.origins.sorted())
+		report.setOrigins(i, slices.DeleteFunc(n.origins.sorted(), o.Subset.excepts))
 	case o.Kind == Names || o.Kind == LabelNames:
 		err = n.names(ctx, o, func(names labels.Labels) error {
 			record = appendSeries(record[:0], &labelled.Series{Labels: names})
@@ -220,6 +220,9 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	zeros := n.amendment.zerosFor(o)
 	amend := func(s *labelled.Series) error {
 		n.matched = true
+		if !o.Subset.has(s.Labels) {
+			return nil
+		}
 		for _, gone := range absences {
 			end := gone.From
 			if !o.Summary {
@@ -322,9 +325,6 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 	var buffer []aggregate.Point
 	start, end := o.bounds()
 	return n.read(ctx, o, ended, func(s *labelled.Series) error {
-		if !o.Shard.Has(s.Labels) {
-			return nil
-		}
 		if o.Scraped { // The aggregator holds the points, once it has those of all nodes.
 			s.Points = withPrevious(s.Points, start)
 		} else {

@@ -57,8 +57,8 @@ type Operation struct {
 	// Checked makes nodes report the scrapes that the result lacks, and apply [Request.Outage]. It needs Scraped. Agents
 	// of ddd9cfb ignore it. A [Select] may then have the Step and the Function with which its points will be used.
 	Checked bool `json:"checked,omitempty"`
-	// Shard limits a [Select]. Agents up to ddd9cfb ignore it.
-	Shard Shard `json:"shard,omitzero"`
+	// Subset limits the result, but not the report of missed scrapes. Agents up to ddd9cfb must not get it.
+	Subset Subset `json:"subset,omitzero"`
 	// Start and End are the inclusive bounds of the points or, for [Aggregate], of the steps. They are in
 	// Unix milliseconds.
 	Start int64 `json:"start"`

@@ -66,8 +66,10 @@ type Outcome struct {
 	Disabled map[string]map[labelled.Source]period.Set
 	// Skipped lists the nodes that returned nothing because of [Operation.OnlyEnabled], sorted by name.
 	Skipped []string
-	// Moved is set if two nodes may have the same origin. The caller must then compute the result from the points.
+	// Moved is set if two nodes may have the same origin. The caller must then compute their series from the points.
 	Moved bool
+	// SharedOrigins has those origins, sorted. It is nil if they are too many, and any series may then have moved.
+	SharedOrigins []uint64
 	// Provisional is set if scraped series were computed without a node that may return. The coverage omits such a node
 	// while Kubernetes reports it as down, but it may have gone on scraping.
 	Provisional bool

@@ -96,6 +96,11 @@ func (r *Request) ComputesQuantiles() bool {
 	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Kind == Aggregate && o.Function == aggregate.Quantile })
 }
 
+// HasSubsets reports whether any operation has a [Subset].
+func (r *Request) HasSubsets() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return !o.Subset.IsZero() })
+}
+
 // checkedPeriod returns the time of the operations with [Operation.Checked]. It is empty if there are none.
 func (r *Request) checkedPeriod() period.Period {
 	var all []period.Period

@@ -40,7 +40,7 @@ const (
 	// CanServeScraped means that the agent runs operations on scraped series, including those of its copies. It may
 	// not scrape itself.
 	CanServeScraped
-	// CanComputeQuantiles means that the agent applies quantile_over_time in the operations of package eval.
+	// CanComputeQuantiles means that the agent applies quantile_over_time and subsets in the operations of package eval.
 	CanComputeQuantiles
 	// CanScrapeRemote means that the agent scrapes, and accepts targets that are not on its node.
 	CanScrapeRemote

@@ -59,8 +59,7 @@ func (s *Scraper) findMissed(ctx context.Context, loops []*loop, start time.Time
 	}
 	scraped := s.recall(ctx, since.Add(-labelled.ScrapedLifetime), start)
 	pods := s.runningPods()
-	u, _ := s.current()
-	assigned := time.Now().Add(-u.Age - u.AssignedFor)
+	assigned := s.lastAssigned()
 	for _, l := range loops {
 		t := l.settings.Load().target
 		due := l.lastScheduled(start)
@@ -69,7 +68,9 @@ func (s *Scraper) findMissed(ctx context.Context, loops []*loop, start time.Time
 		wasRunning := pods == nil || isRunning && !pod.startedSince(due)
 		existed := wasScraped || fromDisk || wasRunning
 		if t.Remote { // Another agent may have made that scrape.
-			existed = !fromDisk && assigned.Before(due) || due.Sub(last) <= t.Interval
+			wasAssigned := !fromDisk && assigned.Before(due)
+			madePrevious := wasScraped && due.Sub(last) <= t.Interval
+			existed = wasAssigned || madePrevious
 		}
 		if existed && last.Before(due) {
 			signal(l.missed)

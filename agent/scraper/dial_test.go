@@ -8,9 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -49,36 +47,4 @@ func TestRemoteAddressesAreCheckedAfterResolving(t *testing.T) {
 			t.Errorf("%s: dialed %q with %v, want %q", host, dialed, err, want)
 		}
 	}
-}
-
-func TestRemotePodIsScrapedOnlyWhileItIsConfirmed(t *testing.T) {
-	onNode(t, Config{}, func(n *node) {
-		windows := n.add("shop", "windows", "a 1\n")
-		windows.Remote = true
-		machine := n.add("shop", "machine", "a 1\n")
-		machine.Remote = true
-		machine.Confined = false
-		machine.Pod = model.PodRef{Namespace: "shop"}
-		n.setRunning("windows", false)
-		n.scrapes(3)
-		n.wantStatus(windows, targets.HealthUp, "")
-		pass(5 * time.Minute)
-		n.wantStatus(windows, targets.HealthUnknown, "confirmed")
-		n.wantStatus(machine, targets.HealthUp, "")
-	})
-}
-
-func TestOlderAggregatorDoesNotRemoveRemoteTargets(t *testing.T) {
-	onNode(t, Config{}, func(n *node) {
-		n.add("shop", "windows", "a 1\n").Remote = true
-		n.Apply(targets.Update{Hash: "new", List: &n.list, Assigns: true})
-		older := targets.Update{Hash: "old", List: &targets.List{}}
-		if !n.Apply(older).Outdated {
-			t.Error("its list was applied beside a current aggregator")
-		}
-		pass(confirmedFor)
-		if n.Apply(older).Outdated {
-			t.Error("its list was rejected after a rollback")
-		}
-	})
 }

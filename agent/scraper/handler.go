@@ -54,7 +54,7 @@ func (s *Scraper) Statuses() []targets.Status {
 	s.mu.Lock()
 	loops := slices.Collect(maps.Values(s.loops))
 	s.mu.Unlock()
-	loops = slices.DeleteFunc(loops, func(l *loop) bool { return l.retired.Load() != nil })
+	loops = slices.DeleteFunc(loops, func(l *loop) bool { return l.scrapesUntil.Load() != nil })
 	slices.SortFunc(loops, func(a, b *loop) int { return cmp.Compare(a.id, b.id) })
 	all := make([]targets.Status, len(loops))
 	for i, l := range loops {

@@ -44,11 +44,12 @@ func (s *Scraper) openSeries() (all []targets.OpenSeries) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, l := range s.loops {
-		if l.retired.Load() != nil {
-			continue // The next agent would end them before another has continued them.
-		}
 		t := l.settings.Load().target
-		all = append(all, targets.OpenSeries{ID: id, URL: t.URL, Labels: t.Labels, Series: l.open.all()})
+		open := targets.OpenSeries{ID: id, URL: t.URL, Labels: t.Labels, Series: l.open.all()}
+		if until := l.scrapesUntil.Load(); until != nil {
+			open.End = l.endAfter(*until).Add(t.Timeout)
+		}
+		all = append(all, open)
 	}
 	return all
 }
@@ -77,9 +78,10 @@ func (s *Scraper) adoptInherited(started []*loop) {
 	now := time.Now().UnixMilli()
 	ended := map[*targets.Target][]labelled.Sample{}
 	for _, open := range inherited {
+		end := min(max(now, open.End.UnixMilli()), now+(labelled.MaxSkew-1)*1000)
 		markers := make([]labelled.Sample, len(open.Series))
 		for i, l := range open.Series {
-			markers[i] = staleMarker(l, now)
+			markers[i] = staleMarker(l, end)
 		}
 		if l := s.loops[open.ID]; l != nil {
 			l.open.adopt(markers)

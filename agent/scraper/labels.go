@@ -27,7 +27,7 @@ type verdict int
 
 const (
 	kept verdict = iota
-	// renamed is like kept, for a series that has lost another namespace than its pod's.
+	// renamed is like kept, for a series whose label namespace was replaced.
 	renamed
 	// dropped is the result of a rule of the monitor.
 	dropped

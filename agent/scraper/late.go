@@ -45,3 +45,22 @@ func (l *loop) markIfLate(pod runningPod, previousUpdate, now time.Time) {
 	}
 	signal(l.missed)
 }
+
+// lastAssigned returns when an aggregator last assigned a remote target to the node.
+func (s *Scraper) lastAssigned() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.updated.Add(-s.update.AssignedFor)
+}
+
+// markIfAssignedLate is like markIfLate for a remote target, whose previous agent has stopped soon after the assignment.
+func (l *loop) markIfAssignedLate(assigned, now time.Time) {
+	s := l.settings.Load()
+	if !s.target.Remote || s.skipped != nil || now.Sub(assigned) <= 2*targets.DeliveredWithin {
+		return
+	}
+	from := storableTime(assigned.Add(targets.DeliveredWithin), now)
+	for at := l.scheduledAfter(from, s.interval()); at.Before(now); at = l.scheduledAfter(at, s.interval()) {
+		l.mark(s, whyLate, at)
+	}
+}

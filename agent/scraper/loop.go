@@ -36,8 +36,8 @@ type loop struct {
 	status   atomic.Pointer[targets.Status]
 	catalog  atomic.Pointer[catalog] // nil while the target's metrics are unknown
 	open     openSeries
-	// retired is the time after which it does not scrape. It is nil while the target is in the list.
-	retired atomic.Pointer[time.Time]
+	// scrapesUntil is nil while the target is in the list; see [loop.retire].
+	scrapesUntil atomic.Pointer[time.Time]
 	// wake gets a value when the settings or the credentials may have changed.
 	wake chan struct{}
 	// missed gets a value if a scrape was missed before the loop's start.

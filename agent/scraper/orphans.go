@@ -127,7 +127,7 @@ func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, 
 			heir = l
 		}
 	}
-	if heir != nil && !removed.Remote && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
+	if heir != nil && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
 		heir.open.adopt(markers)
 		return
 	}

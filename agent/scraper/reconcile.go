@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -37,7 +39,7 @@ func (s *Scraper) reconcile(ctx context.Context) {
 		if !l.settings.Load().match(t, &u) {
 			l.settings.Store(s.settingsOf(t, &u, compiled))
 		}
-		l.retired.Store(nil)
+		l.scrapesUntil.Store(nil)
 		signal(l.wake)
 	}
 	s.start(ctx, started, arrivals)
@@ -53,6 +55,10 @@ func (s *Scraper) reconcile(ctx context.Context) {
 // removeUnwanted removes the loops that a list lacks, and returns the stale markers of their targets.
 func (s *Scraper) removeUnwanted(wanted map[string]*targets.Target) map[*targets.Target][]labelled.Sample {
 	ended := map[*targets.Target][]labelled.Sample{}
+	replaced := map[labels.Labels]bool{} // Their series stay on this node.
+	for _, t := range wanted {
+		replaced[t.Labels] = true
+	}
 	for id, l := range s.loops {
 		current := l.settings.Load().target
 		next := wanted[id]
@@ -60,7 +66,7 @@ func (s *Scraper) removeUnwanted(wanted map[string]*targets.Target) map[*targets
 			continue
 		}
 		end := time.Now()
-		if next == nil && current.Remote {
+		if current.Remote && !replaced[current.Labels] {
 			var over bool
 			end, over = l.retire(end)
 			if !over {
@@ -102,7 +108,8 @@ func (s *Scraper) start(ctx context.Context, loops []*loop, arrivals map[string]
 	for _, l := range loops {
 		s.loops[l.id] = l
 	}
-	followsPause := !s.hasReconciled && !s.handedOver
+	isFirst := !s.hasReconciled
+	followsPause := isFirst && !s.handedOver
 	fromDisk := s.fromDisk
 	s.mu.Unlock()
 	s.hasReconciled = true
@@ -117,6 +124,9 @@ func (s *Scraper) start(ctx context.Context, loops []*loop, arrivals map[string]
 		previousUpdate, hasArrived := arrivals[uid]
 		if pod, isRunning := pods[uid]; isRunning && hasArrived {
 			l.markIfLate(pod, previousUpdate, now)
+		}
+		if !isFirst && !fromDisk {
+			l.markIfAssignedLate(s.lastAssigned(), now)
 		}
 		var running context.Context
 		running, l.stop = context.WithCancel(ctx)

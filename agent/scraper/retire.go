@@ -13,18 +13,20 @@ import (
 
 // retire lets the loop retire, unless it has begun to. It returns the end of its series, and whether it may be removed now.
 func (l *loop) retire(now time.Time) (end time.Time, over bool) {
-	l.retired.CompareAndSwap(nil, new(now.Add(targets.DeliveredWithin)))
-	retired := *l.retired.Load()
-	s := l.settings.Load()
-	end = l.scheduledAfter(retired, s.interval())
-	if expired := retired.Add(labelled.ScrapedLifetime); expired.Before(end) {
-		end = expired
-	}
-	return storableTime(end, now), now.After(end.Add(s.target.Timeout))
+	l.scrapesUntil.CompareAndSwap(nil, new(now.Add(targets.DeliveredWithin)))
+	end = l.endAfter(*l.scrapesUntil.Load())
+	stored := end.Add(l.settings.Load().target.Timeout)
+	return storableTime(end, now), now.After(stored)
+}
+
+// endAfter returns the end of the series, if the loop scrapes until a time.
+func (l *loop) endAfter(until time.Time) time.Time {
+	next := l.scheduledAfter(until, l.settings.Load().interval())
+	return until.Add(min(next.Sub(until), labelled.ScrapedLifetime))
 }
 
 // hasRetired reports whether the scrape at some time is no longer the loop's.
 func (l *loop) hasRetired(at time.Time) bool {
-	retired := l.retired.Load()
-	return retired != nil && at.After(*retired)
+	until := l.scrapesUntil.Load()
+	return until != nil && at.After(*until)
 }

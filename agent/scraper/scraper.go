@@ -97,7 +97,8 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	defer s.mu.Unlock()
 	same := s.update.List != nil && u.Hash == s.update.Hash
 	// An older aggregator would remove the remote targets during an update.
-	isOlder := u.Serial < s.update.Serial || !u.Assigns && s.update.Assigns && s.update.List.HasRemote()
+	dropsRemote := !u.Assigns && s.update.Assigns && s.update.List.HasRemote()
+	isOlder := u.Serial < s.update.Serial || dropsRemote
 	switch {
 	case same:
 		u.List, u.Serial = s.update.List, max(u.Serial, s.update.Serial)

@@ -228,9 +228,21 @@ func TestRemoteTargetsWithoutAnyAgentAreReported(t *testing.T) {
 func TestPodsOfAnUnsupportedNodeAreScraped(t *testing.T) {
 	t.Parallel()
 	withQueues(t, func(c *churn) {
+		c.cordon("node-1")
 		b := c.deployQueue("windows", "b")
 		c.wait(time.Minute)
 		c.wantQueue("20")
+		for _, node := range []string{"node-2", "node-3"} { // One of them has the pod.
+			c.cutOff(node, true)
+			c.network.depart(node, c.nodes[node].at.Addr(), roster.Dead)
+		}
+		c.wait(4 * time.Minute)
+		for _, node := range []string{"node-2", "node-3"} {
+			c.cutOff(node, false)
+			c.network.enter(c.network.members[node], c.nodes[node].listener)
+		}
+		c.wait(time.Minute)
+		c.wantValue(`sum(queue)`, c.second()-90, "20")
 		c.undeploy(b)
 		c.wait(time.Minute)
 		c.wantQueue("10")

@@ -63,6 +63,8 @@ type OpenSeries struct {
 	URL    string          `json:"url"`
 	Labels labels.Labels   `json:"labels"`
 	Series []labels.Labels `json:"series"`
+	// End is set for a remote target that has left the list. Another agent has continued its series by then, if any does.
+	End time.Time `json:"end,omitzero"`
 }
 
 // Credentials authenticate the agent to the targets of a pool.

@@ -1,8 +1,11 @@
 // Package assignment chooses the agent for each target that has none of its own.
 //
-// The choice depends only on the Nodes, the roster and the targets. All aggregators therefore agree without exchanging
-// anything, and each knows where the series are. For the same reason, a target returns to an agent that has recovered, and
-// the choice ignores how many series an agent has.
+// The choice depends only on the Nodes, the roster and the targets. Aggregators that see the same therefore agree, and
+// each knows where the series are. For the same reason, a target returns to an agent that has recovered, and the choice
+// ignores how many series an agent has.
+//
+// If only one watch of one aggregator fails, that of Nodes, and a node is cordoned meanwhile, the aggregators replace each
+// other's lists. Agents then mark the missed scrapes up to a minute late.
 package assignment
 
 import (
@@ -17,8 +20,10 @@ import (
 )
 
 const (
-	// hostsPerNode is the mean load for which further nodes are used, and minNodes the least that are used.
-	hostsPerNode, minNodes = 8, 4
+	// hostsPerNode is the mean load from which further nodes are used. Usual exporters then take a third of a node's series.
+	hostsPerNode = 8
+	// minNodes is the least number of nodes that are used. Three API servers then have one each, even if a node fails.
+	minNodes = 4
 	// RestartWithin is the longest time for which an agent that has stopped keeps its targets. An update then moves none.
 	RestartWithin = 30 * time.Second
 )
@@ -112,7 +117,7 @@ func (f *Fleet) Assign(hosts []Host, now time.Time) map[string]string {
 	return assigned
 }
 
-// preferred returns the nodes for one of some hosts with the same zone. They are those that are older than the host, so
+// preferred returns the nodes for a host, given the number of hosts in its zone. They are those that are older than the host, so
 // that it does not move when a node joins, but at least enough for all these hosts.
 func (f *Fleet) preferred(h *Host, hosts int) []*candidate {
 	needed := 1

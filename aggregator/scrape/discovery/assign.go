@@ -36,7 +36,6 @@ func (d *Discovery) SetFleet(f Fleet) {
 		}
 		d.watches.setListed(Nodes)
 		d.mustAssign = true
-		d.assign()
 	})
 }
 
@@ -51,17 +50,26 @@ func (d *Discovery) podsOfNodes(selects func(node string) bool) (all []*host) {
 	return slices.DeleteFunc(all, func(h *host) bool { return !selects(h.home) })
 }
 
-// assign places the remote hosts, if anything has changed. The caller holds d.mu.
+// assign places the remote hosts, if anything has changed. It chooses their nodes without the lock.
 func (d *Discovery) assign() {
+	d.mu.Lock()
 	if !d.mustAssign {
+		d.mu.Unlock()
 		return
 	}
 	d.mustAssign = false
+	fleet := d.fleet
 	hosts := make([]assignment.Host, 0, len(d.remote))
 	for _, h := range d.remote {
 		hosts = append(hosts, d.describe(h))
 	}
-	assigned := d.fleet.Assign(hosts, time.Now())
+	d.mu.Unlock()
+
+	assigned := fleet.Assign(hosts, time.Now())
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.tentative = fleet.Searching && len(hosts) > 0
 	// No list is sent while a watch fails, and results must not assume that a target has moved.
 	mayMove := d.watches.err() == nil || !d.settled
 	for key, h := range d.remote {

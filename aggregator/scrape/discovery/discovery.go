@@ -42,6 +42,8 @@ type Discovery struct {
 	remote     map[string]*host
 	fleet      Fleet
 	mustAssign bool
+	// tentative is set if the last assignment may have lacked running agents.
+	tentative bool
 	// initial has the pods of the first lists that remain to be evaluated. It is nil until these are complete, at listedAt.
 	initial  map[*pod]bool
 	listedAt time.Time

@@ -71,6 +71,7 @@ func (d *Discovery) round() (more bool) {
 			continue
 		}
 	}
+	d.assign()
 	return d.endRound()
 }
 
@@ -97,7 +98,6 @@ func (d *Discovery) endRound() (more bool) {
 	for _, ns := range d.namespaces {
 		more = more || ns.hasWork() || ns.objectsChanged
 	}
-	d.assign()
 	if !d.settled && d.initial != nil && len(d.initial) == 0 {
 		d.settled = !d.awaitsKeys() || time.Since(d.listedAt) >= awaitKeys
 	}

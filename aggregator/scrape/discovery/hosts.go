@@ -51,6 +51,7 @@ func (d *Discovery) setResults(h *host, results []monitor.Result) {
 	if slices.EqualFunc(before, results, sameTarget) {
 		return
 	}
+	h.placed = time.Now()
 	d.revise(h.on)
 	d.count(results, 1) // first, so that the keys of a pool stay
 	d.count(before, -1)

@@ -38,6 +38,8 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 			w.Interval = d.cfg.Interval
 		case r.Target == nil, errors.Is(r.Err, monitor.ErrSkipped), errors.Is(r.Err, errTargetLimit):
 			return
+		case r.Pool.Monitor.Kind == monitor.Builtin && errors.Is(r.Err, errUnassigned):
+			return // Until the first agent is updated, it would make most results incomplete.
 		default:
 			w.Outline = r.Pool.Outline(r.Target)
 			w.ID = r.Target.ID()

@@ -148,7 +148,7 @@ func (d *Discovery) Err() error {
 	if !d.settled {
 		return errors.New("the monitors have not been evaluated yet")
 	}
-	if d.fleet.Searching && len(d.remote) > 0 {
+	if d.tentative {
 		return errors.New("too few agents have joined this aggregator to assign targets to them")
 	}
 	return nil

@@ -63,13 +63,13 @@ func (h *History) logChange(n *node, c change) {
 	}
 }
 
-// endMoves ends the records of moves, unless the node is up and lacks its agent.
+// endMoves ends the records of moves, unless the node exists and lacks its agent.
 func (h *History) endMoves(n *node) {
 	if len(n.moves) == 0 {
 		return
 	}
 	_, _, exists := h.cfg.Objects.Current(state.KindNode, "", n.name)
-	if exists && !n.hasAgent && !n.down.exists() {
+	if exists && !n.hasAgent {
 		return
 	}
 	for i := range n.moves {

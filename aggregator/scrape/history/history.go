@@ -102,7 +102,7 @@ type node struct {
 	// needsReview is set if a target is refused or has a record.
 	needsReview bool
 	down        record
-	// moves has the records of the targets that have moved away. They last while the node only lacks its agent, because
+	// moves has the records of the targets that have moved away. They last while the node lacks its agent, because
 	// the stored series would suggest that all that time is missing.
 	moves    []record
 	turnover turnover
@@ -283,7 +283,7 @@ func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	case h.since == 0:
 		t.From -= seconds(t.Interval + eval.Grace)
 		t.FirstScrape = t.From
-	case n.had(w.Outline), t.Remote && t.Refused: // The latter may have moved here.
+	case n.had(w.Outline), t.Remote && t.Refused: // A remote target may come from another node.
 		t.From -= seconds(t.Interval)
 	case !t.Refused:
 		t.FirstScrape = targets.NextScrape(w.ID, w.Interval, time.Unix(now, 0).Add(targets.DeliveredWithin)).Unix() + 1

@@ -196,6 +196,9 @@ func (h *History) Read(p period.Period) Records {
 		if u.Instance != 0 {
 			if u.Since < p.To+seconds(labelled.ScrapedLifetime) { // A later addition shows that the period lacks nothing.
 				c := eval.TargetChange{Instance: targets.Instance(u.Instance), At: u.Since, Removed: u.Removed, Moved: u.Moved, Interval: interval}
+				if c.Moved {
+					c.Until = cmp.Or(log.Histories[i].Ended(), forever)
+				}
 				all.Changes[u.Node] = append(all.Changes[u.Node], c)
 			}
 			continue

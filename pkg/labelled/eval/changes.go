@@ -20,6 +20,8 @@ type TargetChange struct {
 	Interval time.Duration `json:"interval"`
 	// Moved is set if a removed target was assigned to another node.
 	Moved bool `json:"moved,omitempty"`
+	// Until is the end of the time after a move in which the node has lacked its agent, in Unix seconds.
+	Until int64 `json:"until,omitempty"`
 }
 
 // targetChanges are those of one instance, in order. The times of its methods are in Unix milliseconds.
@@ -61,6 +63,12 @@ func (all targetChanges) takeover(last, until int64) (at int64, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// isElsewhere reports whether another node had the target at a time at which this one's agent could not learn that.
+func (all targetChanges) isElsewhere(t int64) bool {
+	delivery := targets.DeliveredWithin.Milliseconds()
+	return slices.ContainsFunc(all, func(c TargetChange) bool { return c.Moved && c.At*1000+delivery < t && t < c.Until*1000+delivery })
 }
 
 // lastAddition returns the last addition up to a time.

@@ -221,9 +221,10 @@ func (c *check) addMarker(marker *labelled.Series) {
 	}
 	c.node.matched = true
 	m.Why = why
+	changes := c.changes[targets.InstanceOf(outline.Labels)]
 	var lapses []lapse
 	for i, p := range marker.Points {
-		if p.IsStale() {
+		if p.IsStale() || changes.isElsewhere(p.T) {
 			continue
 		}
 		// The next point is stored when its scrape has ended.

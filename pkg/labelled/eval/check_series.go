@@ -117,7 +117,7 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 		l.until = takeover
 		l.bridged = true
 		c.miss.add(c.Operation, l)
-		c.handOver(before.T, takeover)
+		c.keepOpen(before.T, takeover)
 		return false
 	case wasRemoved && (len(down) == 0 || removed < down[0].From*1000):
 		l.until = removed
@@ -145,8 +145,8 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	return false
 }
 
-// handOver keeps the series open from its last sample until another node has stored the scrape of the time takeover.
-func (c *seriesCheck) handOver(last, takeover int64) {
+// keepOpen keeps the series open from its last sample until another node has stored the scrape of the time takeover.
+func (c *seriesCheck) keepOpen(last, takeover int64) {
 	stored := takeover + min(c.interval, targets.MaxTimeout.Milliseconds())
 	hash := c.series.Labels.Hash()
 	c.moves[hash] = append(c.moves[hash], span{from: last, to: stored})

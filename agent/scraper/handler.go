@@ -59,8 +59,8 @@ func (s *Scraper) Statuses() []targets.Status {
 	all := make([]targets.Status, len(loops))
 	for i, l := range loops {
 		all[i] = *l.status.Load()
-		if twin := slices.IndexFunc(loops, l.repeats); twin >= 0 {
-			all[i].Notes = append(slices.Clip(all[i].Notes), l.noteOnRepeating(loops[twin]))
+		if other := slices.IndexFunc(loops, l.repeats); other >= 0 {
+			all[i].Notes = append(slices.Clip(all[i].Notes), l.noteOnRepeating(loops[other]))
 		}
 	}
 	return all

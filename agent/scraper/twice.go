@@ -65,9 +65,9 @@ func (l *loop) distinctiveMetrics(withRuntime bool) (names []string) {
 }
 
 // noteOnRepeating returns the note of a target that repeats another.
-func (l *loop) noteOnRepeating(twin *loop) string {
+func (l *loop) noteOnRepeating(repeated *loop) string {
 	own := l.settings.Load().target
-	other := twin.settings.Load().target
+	other := repeated.settings.Load().target
 	switch {
 	case own.Pool == other.Pool:
 		return "its metrics are collected twice, because the monitor selects it through several Services or ports; narrow the selector"

@@ -54,14 +54,14 @@ func New(cfg Config, metrics *watcher.Metrics, log *slog.Logger) *Watches {
 	return &Watches{cfg: cfg, metrics: metrics, log: log}
 }
 
-// addedResources returns those that the manifests of ddd9cfb do not grant.
-func addedResources() []discovery.Resource {
+// optionalResources returns those that the manifests of ddd9cfb do not grant.
+func optionalResources() []discovery.Resource {
 	return []discovery.Resource{discovery.Probes, discovery.ScrapeConfigs, discovery.EndpointSlices, discovery.Ingresses}
 }
 
 // Run watches all but the Pods until ctx ends. Another watch must feed [Watches.Pods].
 func (w *Watches) Run(ctx context.Context) {
-	w.cfg.Discovery.Await(addedResources()...)
+	w.cfg.Discovery.Await(optionalResources()...)
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { w.watchServices(ctx) })
@@ -125,7 +125,7 @@ func (w *Watches) reporter(r discovery.Resource, grant string) func(*watcher.Fai
 		var err error
 		switch {
 		case failed == nil:
-		case slices.Contains(addedResources(), r) && (apierrors.IsForbidden(failed.Err) || apierrors.IsNotFound(failed.Err)):
+		case slices.Contains(optionalResources(), r) && (apierrors.IsForbidden(failed.Err) || apierrors.IsNotFound(failed.Err)):
 			err = discovery.ErrNotGranted
 		default:
 			err = fmt.Errorf("%s: %w.%s", failed.Verb, failed.Err, failed.Hint(grant))

@@ -98,3 +98,28 @@ func TestResourceThatIsNotGrantedBlocksNoOther(t *testing.T) {
 		}
 	})
 }
+
+func TestServiceOfTheControlPlaneReplacesItsBuiltinTarget(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		f.setNodes(assignment.Node{Name: "node-1", Scrapes: true})
+		etcd := newPod("kube-system", "etcd", "", "node-2")
+		etcd.Labels = monitor.MapOf(map[string]string{"component": "etcd"})
+		f.SetPod(etcd)
+		f.want("node-2", "etcd")
+		before := f.Revision("node-2")
+
+		service := newService("kube-system", "etcd", "")
+		service.Selector = nil
+		f.SetService(service)
+		f.SetSlice(&monitor.Slice{
+			Namespace: "kube-system", Name: "etcd", Service: "etcd",
+			Ports: []monitor.ServicePort{{Port: monitor.Port{Name: "http", Number: 2381}}}, Endpoints: []monitor.Endpoint{{Address: "10.0.0.1"}},
+		})
+		f.SetMonitor(newMonitor("monitoring", "m", "etcd", "", ""))
+		f.wantTargets("node-1", "serviceMonitor/monitoring/m/0 http://10.0.0.1:2381/metrics")
+		f.want("node-2")
+		if f.Revision("node-2") == before {
+			t.Error("the list has changed, but not its revision")
+		}
+	})
+}

@@ -38,6 +38,9 @@ type Discovery struct {
 	counts  map[*monitor.Pool]int
 	keys    map[monitor.KeyRef]*key
 	watches watches
+	// claimed has the first pool of each location that a monitor scrapes without a pod in [monitor.SystemNamespace]. A Service
+	// there may list the nodes of the control plane, and so replaces the built-in targets of their pods.
+	claimed map[string]string
 	// remote has the hosts that need an assignment, by their keys. mustAssign is set after a change of them or of the fleet.
 	remote     map[string]*host
 	fleet      Fleet

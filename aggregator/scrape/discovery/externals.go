@@ -149,7 +149,26 @@ func (d *Discovery) evaluateExternals(ns *namespace) {
 	for _, b := range bindings {
 		all = append(all, b.Externals(apiServer)...)
 	}
+	if ns.name == monitor.SystemNamespace {
+		d.setClaimed(all)
+	}
 	d.setExternals(ns, groupByName(ns.name, all))
+}
+
+func (d *Discovery) setClaimed(all []monitor.External) {
+	claimed := map[string]string{}
+	for _, e := range slices.Backward(all) {
+		if e.Target != nil && e.Pool.Monitor.Kind == monitor.ServiceMonitor {
+			claimed[monitor.Location(e.Target)] = e.Pool.Name
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !maps.Equal(claimed, d.claimed) {
+		d.claimed = claimed
+		d.revise(nil)
+		d.everywhere = d.revision
+	}
 }
 
 // groupByName returns the hosts of some results.

@@ -133,7 +133,11 @@ type load struct{ targets, weight int }
 // addOnce is like add, but skips a target of a monitor that yields if its location is in scrapedBy. It adds to that map.
 func (a *assembly) addOnce(p *monitor.Pool, t *targets.Target, scrapedBy map[string]string) error {
 	location := monitor.Location(t)
-	if first, ok := scrapedBy[location]; ok && p.Monitor.Yields() {
+	first := scrapedBy[location]
+	if t.HasPod() && p.Monitor.Kind == monitor.Builtin {
+		first = cmp.Or(first, a.claimed[location])
+	}
+	if first != "" && p.Monitor.Yields() {
 		return fmt.Errorf("%w, because %s scrapes the same address", monitor.ErrSkipped, first)
 	}
 	if err := a.add(p, t); err != nil {
@@ -173,7 +177,7 @@ func (a *assembly) charge(t *targets.Target, weight int) error {
 	if a.total.targets == targets.MaxTargets || a.total.weight+weight > maxListWeight {
 		return errNodeFull
 	}
-	if t.Confined {
+	if t.Confined || !a.cfg.Trusts(t.Pod.Namespace) { // The latter is a tenant's Ingress.
 		own := cmp.Or(a.confined[t.Pod.Namespace], &load{})
 		if own.targets == targets.MaxConfinedTargets || own.weight+weight > maxConfinedWeight {
 			return errNamespaceFull

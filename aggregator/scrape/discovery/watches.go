@@ -66,7 +66,7 @@ func (all *watches) of(r Resource) *watch {
 
 func (all *watches) setListed(r Resource) { all.of(r).listed = true }
 
-// isUnavailable reports whether the resource will not be listed until an operator acts.
+// isUnavailable reports whether the resource will not be listed until an administrator acts.
 func (w *watch) isUnavailable() bool {
 	return errors.Is(w.err, ErrUndefined) || errors.Is(w.err, ErrNotGranted)
 }

@@ -25,8 +25,9 @@ const (
 	maxCompilation = 8 << 20
 	// compilationPerByte converts it to [Monitor.Weight], so that the monitors of a namespace take less than a second.
 	compilationPerByte = 16
-	// maxPortPattern limits a regular expression for the name of a port, in bytes.
-	maxPortPattern = 256
+	// maxPortPattern limits a regular expression for the name of a port in an untrusted namespace. It is matched against
+	// each port of each pod. portPatternBytes is its memory.
+	maxPortPattern, portPatternBytes = 32, 4 << 10
 )
 
 // An endpoint holds the settings of a pool that determine its targets.
@@ -34,7 +35,7 @@ type endpoint struct {
 	// port is the name of a Service's port or, for a pod, of a container's. containerPort selects the latter.
 	port          string
 	containerPort nameOrNumber
-	// portPattern is the name of either as a regular expression, if it is not plain.
+	// portPattern is the name of either as a regular expression, if it is not a plain list.
 	portPattern *regexp.Regexp
 	// label is the value of the label endpoint.
 	label string
@@ -99,19 +100,20 @@ func (p *Pool) setPort(e *endpointSpec) {
 // compilePort compiles the name of the port, which the operator reads as a regular expression.
 func (p *Pool) compilePort() error {
 	name := cmp.Or(p.port, p.containerPort.Name)
-	if name == regexp.QuoteMeta(name) {
+	if list := strings.ReplaceAll(name, "|", ""); list == regexp.QuoteMeta(list) {
 		return nil
 	}
-	if len(name) > maxPortPattern {
-		return fmt.Errorf("the name of the port exceeds %d characters", maxPortPattern)
+	if err := p.Monitor.patterns.AddPattern(name); err != nil && !p.Monitor.trusted {
+		return fmt.Errorf("the monitor has %w", err)
 	}
 	parsed, err := syntax.Parse(name, syntax.Perl)
 	if err != nil {
-		return fmt.Errorf("port: %w", err)
+		return fmt.Errorf("port: %.200s", err.Error())
 	}
-	if model.PatternSize(parsed) > 2*maxPortPattern {
-		return errors.New("the name of the port has too many repetitions")
+	if !p.Monitor.trusted && max(len(name), model.PatternSize(parsed)) > maxPortPattern {
+		return fmt.Errorf("the pattern of the port exceeds %d characters, counting repetitions; list the names, as in a|b", maxPortPattern)
 	}
+	p.Weight += portPatternBytes
 	p.portPattern, err = regexp.Compile("^(?:" + name + ")$")
 	return err
 }

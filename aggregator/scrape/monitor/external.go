@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,9 +23,9 @@ const MaxRoutes, MaxRouteBytes = 256, 32 << 10
 
 var (
 	errUntrustedAddress = errors.New("it has an address without a targetRef to one of its pods, so both its namespace and the monitor's must be trusted; see alerts.trustedNamespaces")
-	errUntrustedProber  = errors.New("relabelings cannot change the prober's address for an Ingress of an untrusted namespace")
+	errUntrustedIngress = errors.New("relabelings cannot give it another prober, another namespace or a job of the control plane, unless its namespace is in alerts.trustedNamespaces")
 	errNoHost           = errors.New("a rule has no host")
-	errRoutes           = fmt.Errorf("an Ingress may have %d labels, and %d paths with %d KiB; an untrusted namespace may have as many paths in all", MaxObjectLabels, MaxRoutes, MaxRouteBytes>>10)
+	errRoutes           = fmt.Errorf("it exceeds %d labels or %[3]d KiB of paths, or it or its untrusted namespace exceeds %[2]d paths; list fewer URLs in a static Probe", MaxObjectLabels, MaxRoutes, MaxRouteBytes>>10)
 )
 
 // An External is a result that belongs to no pod.
@@ -88,7 +89,8 @@ func (p *Pool) ingressTargets(ingresses []*Ingress) (all []External) {
 		if !m.selects(i.Labels, i.Annotations) {
 			continue
 		}
-		if i.Oversized || !m.cfg.Trusts(i.Namespace) && len(all)+len(i.Routes) > MaxRoutes {
+		isFull := !m.cfg.Trusts(i.Namespace) && len(all)+len(i.Routes) > MaxRoutes
+		if i.Oversized || isFull {
 			all = append(all, p.failure("Ingress", i.Namespace, i.Name, errRoutes))
 			continue
 		}
@@ -113,10 +115,20 @@ func (p *Pool) routeTarget(i *Ingress, route Route) External {
 	discovered["__tmp_ingress_address"] = route.Host
 	m.sendToProber(discovered, probed)
 	r := p.external(i.Namespace, discovered)
-	if r.Target != nil && hostOf(r.Target) != m.prober && !m.cfg.Trusts(i.Namespace) {
-		return p.failure("Ingress", i.Namespace, i.Name, errUntrustedProber)
+	if r.Target != nil && m.oversteps(r.Target) {
+		return p.failure("Ingress", i.Namespace, i.Name, errUntrustedIngress)
 	}
 	return External{Result: r, Name: probed, Created: m.created}
+}
+
+// oversteps reports whether the labels of a tenant's Ingress may have given its target what only a trusted one may have.
+func (m *Monitor) oversteps(t *targets.Target) bool {
+	if m.cfg.Trusts(t.Pod.Namespace) {
+		return false
+	}
+	isForeign := !slices.Contains([]string{"", t.Pod.Namespace, m.Namespace}, t.Labels.Get(model.NamespaceLabel))
+	isBuiltin := targets.IsReservedJob(t.Labels.Get(targets.JobLabel), true)
+	return isForeign || isBuiltin || hostOf(t) != m.prober
 }
 
 // Externals returns the results for the addresses of a Service without a selector that belong to no pod. apiServer is the
@@ -124,7 +136,8 @@ func (p *Pool) routeTarget(i *Ingress, route Route) External {
 func (b Binding) Externals(apiServer *Service) []External {
 	p := b.Pool
 	s := b.Service
-	if p.Monitor.isOfAPIServer() || s != nil && s.IsAPIServer() {
+	selectsAPIServer := s != nil && s.IsAPIServer()
+	if selectsAPIServer || p.Monitor.isOfAPIServer() {
 		s = apiServer
 	}
 	if s == nil || s.isKubelets() {

@@ -64,7 +64,8 @@ func TestProbeOfIngresses(t *testing.T) {
 		`namespaceSelector: {any: true}`: `http://b/probe?target=https%3A%2F%2Fa.example%2Fcart {ingress="web", instance="https://a.example/cart", job="probe/monitoring/m", namespace="shop"}`,
 		`selector: {}`:                   "",
 		`namespaceSelector: {any: true}, selector: {matchLabels: {a: b}}`:                                                                 "",
-		`namespaceSelector: {any: true}, relabelingConfigs: [{sourceLabels: [__meta_kubernetes_ingress_host], targetLabel: __address__}]`: "cannot change the prober's address",
+		`namespaceSelector: {any: true}, relabelingConfigs: [{sourceLabels: [__meta_kubernetes_ingress_host], targetLabel: __address__}]`: "cannot give it another prober",
+		`namespaceSelector: {any: true}, relabelingConfigs: [{sourceLabels: [ingress], targetLabel: namespace}]`:                          "another namespace",
 	} {
 		m := parse(t, Probe, "monitoring", `{prober: {url: b}, targets: {ingress: {`+fields+`}}}`)
 		wantPart(t, describeExternals(m, m.Externals("shop", ingresses)), want)

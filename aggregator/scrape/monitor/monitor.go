@@ -139,7 +139,7 @@ func (m *Monitor) check(s *spec, endpoints int) error {
 	case endpoints == 0:
 		return errors.New("it has no endpoints")
 	case s.AttachMetadata.Node:
-		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name, and __meta_kubernetes_endpointslice_endpoint_zone its zone")
+		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name, and __meta_kubernetes_endpointslice_endpoint_zone its zone in a ServiceMonitor")
 	case !m.trusted && (endpoints > maxEndpoints || labels > maxLabels):
 		return fmt.Errorf("a monitor of an untrusted namespace may have %d endpoints, and %d labels in its selector or in a list", maxEndpoints, maxLabels)
 	}

@@ -111,6 +111,7 @@ func TestServiceMonitor(t *testing.T) {
 		},
 		"pattern":                   {`endpoints: [{port: "metr.*"}]`, `http://10.0.0.1:9090/metrics {container="exporter", endpoint="metr.*"`},
 		"pattern of targetPort":     {`endpoints: [{targetPort: "pr.m"}]`, "http://10.0.0.1:9090/metrics"},
+		"slow pattern":              {`endpoints: [{port: "(.*){200}x"}]`, "exceeds 32 characters"},
 		"invalid pattern":           {`endpoints: [{port: "("}]`, "refused: port: "},
 		"label of the slice's name": {`endpoints: [{port: web, relabelings: [{action: keep, sourceLabels: [__meta_kubernetes_endpointslice_name], regex: "web-.*"}]}]`, "__meta_kubernetes_endpointslice_name is empty"},
 		"other namespace":           {`endpoints: [{port: web, relabelings: [{targetLabel: namespace, replacement: bank}]}]`, "cannot change the label namespace"},

@@ -10,8 +10,11 @@ import (
 // MaxObjectLabels limits the labels, and the annotations, of a pod or a Service. The time of relabelling grows with their square.
 const MaxObjectLabels = 128
 
-// MaxAnnotation limits the value of an annotation, in bytes. LongValue replaces a longer one.
-const MaxAnnotation, LongValue = 512, "\x00"
+// MaxAnnotation limits the value of an annotation, in bytes.
+const MaxAnnotation = 512
+
+// LongValue replaces a value that exceeds [MaxAnnotation].
+const LongValue = "\x00"
 
 // A Pod is a pod that has a node and an address, and has not finished. It is immutable.
 type Pod struct {

@@ -77,7 +77,7 @@ func (p *Pool) namesPort(name string) bool {
 	if p.portPattern != nil {
 		return p.portPattern.MatchString(name)
 	}
-	return name == cmp.Or(p.port, p.containerPort.Name)
+	return slices.Contains(strings.Split(cmp.Or(p.port, p.containerPort.Name), "|"), name)
 }
 
 // declaredPorts returns each port that a container declares. Without a Service, it also returns each container that

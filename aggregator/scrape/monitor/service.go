@@ -129,6 +129,12 @@ func (s *Service) ipOf(p *Pod) netip.Addr {
 	return p.IP
 }
 
+// listsOtherAddress reports whether a slice has another address for a pod than [Service.ipOf].
+func (s *Service) listsOtherAddress(p *Pod) bool {
+	l, listed := s.pods[p.Name]
+	return listed && l.Address != s.ipOf(p).String()
+}
+
 func familyOf(ip netip.Addr) string {
 	if ip.Is4() {
 		return "IPv4"

@@ -48,4 +48,5 @@ func TestTenantsSliceLeadsOnlyToItsPod(t *testing.T) {
 	got := describe(testPod(), service, parse(t, ServiceMonitor, "shop", `endpoints: [{port: metrics}]`))
 	wantPart(t, got, "http://10.0.0.1:9090/metrics")
 	wantPart(t, got, "confined true")
+	wantPart(t, got, "although its endpoint has another")
 }

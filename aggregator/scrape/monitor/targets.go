@@ -163,7 +163,10 @@ func (p *Pool) resultOf(c *candidate) Result {
 	if hasCustomResources && t.Labels.Get(targets.JobLabel) == "kube-state-metrics" {
 		const job = "kube-state-metrics-custom"
 		t.Labels = labels.NewBuilder(t.Labels).Set(targets.JobLabel, job).Labels()
-		r.Note = "its job is " + job + ", because kube-state-metrics is one of Rollcall's own; a relabeling can set another"
+		r.Note = "its job is " + job + ", because kube-state-metrics is one of Rollcall's own; with --custom-resource-state-only, it omits the metrics that Rollcall has"
+	}
+	if c.service != nil && c.service.listsOtherAddress(pod) {
+		r.Note = "a pod is scraped at its own address, although its endpoint has another; remove the targetRef, in a trusted namespace"
 	}
 	return r.validated()
 }

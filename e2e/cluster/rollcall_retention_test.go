@@ -10,18 +10,24 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
-// TestLongRetention checks how agents stop with the component two-weeks and an emptyDir.
+// TestLongRetention checks how agents stop with an emptyDir, and the components two-weeks and scrape-two-weeks.
+// It then compares targets that are not pods with Prometheus, while the node that scrapes them loses power.
 func TestLongRetention(t *testing.T) {
+	needBlackboxExporter(t)
 	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag, newTag}}}, rollcall, "shop")
 	p := &past{fleet: &fleet{env: &env{T: t, c: c}}}
-	twoWeeks := []string{"two-weeks"}
+	assigned := startTakeover(p.fleet)
 	p.kubectl([]byte(p.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
-	p.apply(cluster.Manifests{Tag: oldTag, Components: twoWeeks})
+	p.apply(cluster.Manifests{Tag: oldTag, Components: []string{"two-weeks"}})
 	p.service = p.address()
 	p.record()
 
 	// An agent that is not released waits for 10 minutes, which is longer than apply allows.
-	p.apply(cluster.Manifests{Tag: newTag, Components: twoWeeks})
+	p.apply(cluster.Manifests{
+		Tag:             newTag,
+		Components:      []string{"scrape-two-weeks"},
+		AggregatorFlags: []string{"--scrape-interval=" + monitorInterval.String()},
+	})
 	p.same("after an update")
 
 	// Without an aggregator, an agent waits for a minute. That is twice the default grace period.
@@ -38,6 +44,8 @@ func TestLongRetention(t *testing.T) {
 	}
 	p.scaleAggregators(2)
 	p.same("after an agent was replaced without an aggregator")
+
+	assigned.subtest("assigned targets", assigned.check)
 }
 
 // deleteAndReadLog deletes a pod that is slow to stop, and returns its whole log.

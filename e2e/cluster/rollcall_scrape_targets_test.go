@@ -81,7 +81,7 @@ func (s *scraping) awaitReason(pool, text string) {
 }
 
 // compareTargets compares the labels and the settings of the targets in both servers.
-func (s *scraping) compareTargets() {
+func (s *scraping) compareTargets(pools map[string]int) {
 	describe := func(server, pool string) (all []string) {
 		list, err := targetsOf(s.Context(), server, pool)
 		if err != nil {
@@ -93,7 +93,7 @@ func (s *scraping) compareTargets() {
 		slices.Sort(all)
 		return all
 	}
-	for pool := range s.monitoredPools() {
+	for pool := range pools {
 		ours, theirs := describe(s.url, pool), describe(s.prometheus, pool)
 		if !slices.Equal(ours, theirs) {
 			s.Errorf("the targets are\n%q\nand in Prometheus\n%q", ours, theirs)

@@ -79,7 +79,7 @@ func (s *scraping) play(calm time.Time) {
 	s.awaitTargets(s.url, s.monitoredPools())
 	s.subtest("wrong port", s.checkWrongPort)
 	s.subtest("token", s.checkToken)
-	s.subtest("targets", s.compareTargets)
+	s.subtest("targets", func() { s.compareTargets(s.monitoredPools()) })
 
 	time.Sleep(time.Until(calm))
 	time.Sleep(time.Until(lastStep().Add(rateWindow + queryStep + monitorInterval)))

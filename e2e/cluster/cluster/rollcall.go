@@ -21,6 +21,8 @@ type Manifests struct {
 	Components []string
 	// Patch, if not empty, is a strategic merge patch of one object.
 	Patch string
+	// AggregatorFlags are appended to those of the components.
+	AggregatorFlags []string
 	// DryRun has the API server check them, strictly, and apply nothing.
 	DryRun bool
 }
@@ -82,9 +84,15 @@ func (m Manifests) kustomization(dir string) (string, error) {
 	for _, component := range m.Components {
 		fmt.Fprintf(&b, "- %q\n", filepath.Join(up, "components", component))
 	}
+	var patches []string
 	if m.Patch != "" {
-		fmt.Fprintf(&b, "patches: [{patch: %q}]\n", m.Patch)
+		patches = append(patches, fmt.Sprintf("{patch: %q}", m.Patch))
 	}
+	for _, flag := range m.AggregatorFlags {
+		add := fmt.Sprintf("- {op: add, path: /spec/template/spec/containers/0/args/-, value: %q}", flag)
+		patches = append(patches, fmt.Sprintf("{target: {kind: Deployment, name: rollcall-aggregator}, patch: %q}", add))
+	}
+	fmt.Fprintf(&b, "patches: [%s]\n", strings.Join(patches, ", "))
 	b.WriteString("images:\n")
 	for local, image := range map[string]string{"rollcall-agent": build.AgentImage(m.Tag), "rollcall-aggregator": build.AggregatorImage(m.Tag)} {
 		fmt.Fprintf(&b, "- {name: %s, newName: %s, newTag: %q}\n", local, strings.TrimSuffix(image, ":"+m.Tag), m.Tag)

@@ -17,7 +17,7 @@ import (
 // The baseline is another version of Rollcall in the same cluster.
 const baselineNamespace, baselineTag = "baseline", "v0.0.0"
 
-// An installation is one version of Rollcall with the recipe replace.
+// An installation is one version of Rollcall with the recipe replace. Like the trimmed peers, it does not scrape the API server.
 type installation struct {
 	namespace   string
 	hook        *webhook
@@ -66,7 +66,7 @@ func (s *stack) applyChart(namespace, manifests, hookPort, values string) {
 		in.devices = append(in.devices, mountDevice(s.T, onNode, dir))
 	}
 	const command = "helm template rollcall %[1]q/chart --values %[1]q/recipes/values-replace.yaml --namespace %s " +
-		"--set image.registry=rollcall.test,metricsApi.warnOnRemoval=false,persistence.hostPath=%s,%s"
+		"--set image.registry=rollcall.test,scrape.controlPlane=false,metricsApi.warnOnRemoval=false,persistence.hostPath=%s,%s"
 	objects, err := s.bash(fmt.Sprintf(command, manifests, namespace, dir, values))
 	if err != nil {
 		s.Fatal(err)

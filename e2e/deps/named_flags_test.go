@@ -26,15 +26,17 @@ var othersFlags = map[string][]string{
 		"innodb-buffer-pool-size", "innodb-flush-method", "innodb-log-file-size", "innodb-redo-log-capacity", "local-infile", "mysqlx",
 		"no-defaults", "performance-schema", "skip-name-resolve", "skip-test-db", "socket", "tls-version", "tmpdir",
 	},
-	"Prometheus":         {"config", "storage", "web"}, // such as --web.enable-remote-write-receiver
-	"Thanos":             {"compact", "tsdb"},
-	"apt-get":            {"no-install-recommends"},
-	"curl":               {"data-urlencode"},
-	"etcd":               {"listen-metrics-urls"},
-	"du":                 {"inodes"},
-	"node_exporter":      {"collector"},
-	"kube-state-metrics": {"metric-labels-allowlist"},
-	"docker":             {"build-arg", "platform"},
+	"Prometheus":    {"config", "storage", "web"}, // such as --web.enable-remote-write-receiver
+	"Thanos":        {"compact", "tsdb"},
+	"apt-get":       {"no-install-recommends"},
+	"curl":          {"data-urlencode"},
+	"etcd":          {"listen-metrics-urls"},
+	"du":            {"inodes"},
+	"node_exporter": {"collector"},
+	"kube-state-metrics": {
+		"custom-resource-state-config", "custom-resource-state-config-file", "custom-resource-state-only", "metric-labels-allowlist",
+	},
+	"docker": {"build-arg", "platform"},
 	"helm": {
 		"create-namespace", "force-conflicts", "install", "logs", "repo", "reset-then-reuse-values", "reuse-values", "set", "set-string",
 		"show-only", "take-ownership", "values", "wait",

@@ -31,19 +31,15 @@ func (s *Server) Config() *rest.Config {
 	server.Listener = listener
 	server.Start()
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		s.mu.Lock()
-		down := s.down
-		s.mu.Unlock()
-		if down {
+		conn, err := listener.dial(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !s.admit(conn) {
+			_ = conn.Close()
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 		}
-		conn, err := listener.dial(ctx)
-		if err == nil {
-			s.mu.Lock()
-			s.conns = append(s.conns, conn)
-			s.mu.Unlock()
-		}
-		return conn, err
+		return conn, nil
 	}}
 	s.t.Cleanup(func() {
 		transport.CloseIdleConnections()
@@ -53,6 +49,16 @@ func (s *Server) Config() *rest.Config {
 	return &rest.Config{Host: "http://api", Transport: transport, QPS: -1, ContentConfig: rest.ContentConfig{
 		ContentType: Protobuf, AcceptContentTypes: Protobuf + ",application/json",
 	}}
+}
+
+// admit records a new connection, unless the server is down.
+func (s *Server) admit(conn net.Conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.down {
+		s.conns = append(s.conns, conn)
+	}
+	return !s.down
 }
 
 // Watching reports whether r is a watch request rather than a list request.

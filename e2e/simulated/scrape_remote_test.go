@@ -28,7 +28,8 @@ type remote struct {
 	lastWarning string
 }
 
-// withDatabases is like [withScraping] at 400 s. Each database has a gauge of 1, and a counter that grows by 2 a second.
+// withDatabases is like [withScraping] at 400 s. Each database has a gauge of 1, another whose label
+// changes every 100 s, and a counter that grows by 2 a second.
 func withDatabases(t *testing.T, test func(r *remote), prepare ...func(*churn)) {
 	t.Helper()
 	withScraping(t, func(c *churn) {
@@ -38,7 +39,8 @@ func withDatabases(t *testing.T, test func(r *remote), prepare ...func(*churn)) 
 			db := c.startExporter()
 			db.serves(func(age time.Duration) string {
 				r.scrapes.Add(1)
-				return fmt.Sprintf("db_open 1\nnode_load1 1\ndb_queries_total %v\n", 1000+2*age.Seconds())
+				const text = "db_open 1\nnode_load1 1\ndb_info{version=\"%d\"} 1\ndb_queries_total %v\n"
+				return fmt.Sprintf(text, age/(100*time.Second), 1000+2*age.Seconds())
 			})
 			addresses = append(addresses, strconv.Quote(db.address.String()))
 		}
@@ -179,6 +181,19 @@ func TestRemoteTargetsMoveWithoutLoss(t *testing.T) {
 		r.configure()
 		r.wait(time.Minute)
 		r.wantValue(`sum(db_open)`, r.second(), "")
+	})
+}
+
+func TestMovedTargetDoesNotKeepItsEndedSeries(t *testing.T) {
+	t.Parallel()
+	withDatabases(t, func(r *remote) {
+		for _, move := range []func(){func() { r.cordon("node-1") }, func() { r.powerOff("node-2") }} {
+			move()
+			for end := r.second() + 100; r.second() < end; r.wait(2 * time.Second) {
+				r.isComplete(r.all[0], `sum(db_info)`, r.second(), r.second())
+			}
+			r.wantComplete(r.second(), `sum(db_info)`)
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -28,12 +29,15 @@ type Merger struct {
 	reserve   func(bytes int64) error
 	// decoders has a buffer for each node whose records may be decoded at the same time.
 	decoders chan *recordBuffer
+	calls    atomic.Int64
 
 	mu     sync.Mutex
 	err    error
 	series []labelled.Series
-	groups map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
-	top    *ranking
+	// senders has, for each scraped series that is not joined yet, the call of Add that has brought it.
+	senders []int64
+	groups  map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
+	top     *ranking
 	// pruneAt is the number of groups at which outranked ones are dropped next.
 	pruneAt int
 
@@ -50,6 +54,7 @@ type Merger struct {
 // A recordBuffer holds a decoded record.
 type recordBuffer struct {
 	part    *Group // nil until it is needed
+	call    int64  // of [Merger.Add]
 	builder labels.ScratchBuilder
 }
 
@@ -89,6 +94,7 @@ func (m *Merger) Add(records ...[]byte) (err error) {
 	}
 	buffer := <-m.decoders
 	defer func() { m.decoders <- buffer }()
+	buffer.call = m.calls.Add(1)
 	for _, record := range records {
 		err = add(buffer, record)
 		if err != nil {
@@ -109,6 +115,9 @@ func (m *Merger) addSeries(buffer *recordBuffer, record []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.series = append(m.series, s)
+	if m.operation.Scraped {
+		m.senders = append(m.senders, buffer.call)
+	}
 	m.values += max(1, len(s.Points))
 	m.bytes += entryBytes + int(s.Labels.ByteSize()) + pointBytes*len(s.Points)
 	return m.checkLimits()
@@ -221,6 +230,8 @@ func (m *Merger) reserveBytes() error {
 
 // Series returns the result of any operation but [Aggregate], sorted by labels.
 func (m *Merger) Series() []labelled.Series {
+	endSuperseded(m.series, m.senders)
+	m.senders = nil
 	slices.SortFunc(m.series, func(a, b labelled.Series) int { return labels.Compare(a.Labels, b.Labels) })
 	if m.operation.Scraped {
 		m.series = joinMoved(m.series)

@@ -116,7 +116,7 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 			}
 		case <-next.arrived:
 			catchUp = nil
-			l.scrape(sharing, next.scrapeTime())
+			l.scrapeAsPlanned(sharing, next)
 			next = l.plan(time.Now())
 		}
 	}
@@ -136,6 +136,17 @@ func (l *loop) plan(now time.Time) plan {
 	interval := l.settings.Load().interval()
 	due := l.scheduledAfter(now, interval)
 	return plan{interval, due, time.After(time.Until(due))}
+}
+
+// scrapeAsPlanned makes a scheduled scrape, unless another agent may have made it while this one hung. A further sample
+// outside the schedule would lower rates.
+func (l *loop) scrapeAsPlanned(ctx context.Context, p plan) {
+	at := p.scrapeTime()
+	if s := l.settings.Load(); s.target.Remote && at.Sub(p.due) >= time.Second && !l.hasRetired(p.due) {
+		l.mark(s, whyPaused, storableTime(l.lastScheduled(at), at))
+		return
+	}
+	l.scrape(ctx, at)
 }
 
 // scrapeTime returns the time of the samples, if the scrape begins now.

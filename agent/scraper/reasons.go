@@ -16,6 +16,7 @@ const (
 	whyTimestamp     = "a timestamp of the target was too far from the node's time; scrape it with a monitor, and set honorTimestamps to false"
 	whyCredentials   = "the agent lacked the target's credentials or token; check that an aggregator runs and may read them"
 	whySkipped       = "the agent rejected the target's settings; kubectl rollcall targets shows why"
+	whyPaused        = "the agent did not run when the scrape was due; check the load of its node"
 	whyLate          = "the target reached its agent late; check that an aggregator runs and can reach the agent"
 	whyUnconfirmed   = "no aggregator had confirmed the node's targets, so new pods may not have been scraped; check that an aggregator runs and can reach the agent"
 )

@@ -85,3 +85,24 @@ func TestRemoteTargetThatArrivesLateIsMarked(t *testing.T) {
 		})
 	}
 }
+
+func TestHungAgentOmitsALateRemoteScrape(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		db := n.add("shop", "db", "a 1\n")
+		db.Remote = true
+		n.scrape()
+		n.Scraper.mu.Lock()
+		l := n.loops[db.ID()]
+		n.Scraper.mu.Unlock()
+		l.stop()
+		<-l.done
+		before := len(n.ups(db))
+		next := l.plan(time.Now())
+		pass(time.Until(next.due) + 2*time.Second)
+		l.scrapeAsPlanned(t.Context(), next)
+		markers := n.stored(model.Equal(model.NameLabel, targets.MarkerMetric))
+		if len(n.ups(db)) != before || len(markers) != 1 || markers[0].T != next.due.UnixMilli() {
+			t.Errorf("got the scrapes %v and the markers %v", n.ups(db), markers)
+		}
+	})
+}

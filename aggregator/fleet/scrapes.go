@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -23,6 +24,7 @@ const maxOutageBytes = 128 << 10
 // Targets has the history of the targets that should be scraped. *history.History implements it.
 type Targets interface {
 	Recent(node string) (all []history.Target, known period.Period)
+	Remote() []history.Target
 	Read(period.Period) history.Records
 }
 
@@ -32,6 +34,8 @@ type scrapes struct {
 	history.Records
 	// operations are those with [eval.Operation.Checked].
 	operations []*eval.Operation
+	// remote returns the current remote targets that any of them may select.
+	remote func() []history.Target
 	// served caches [Jobs.MayServe], which may match thousands of names.
 	served map[servedKey]bool
 }
@@ -58,6 +62,7 @@ func (f *Fleet) readScrapes(all []*seriesOperation) *scrapes {
 	p := period.Of(periods...).Bounds()
 	p.From -= int64(2 * labelled.ScrapedLifetime / time.Second)
 	s.Records = f.Targets.Read(p)
+	s.remote = sync.OnceValue(s.selectRemote)
 	return s
 }
 
@@ -104,9 +109,9 @@ func (s *scrapes) concerns(o *eval.Operation, node string) bool {
 // with the longest labels.
 func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Target) {
 	node := from.node
-	changes := s.Changes[node]
-	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
 	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
+	changes := s.withUnrecordedMoves(s.Changes[node], o.Down)
+	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
 	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
 	if len(o.Down) == 0 {
 		return o, nil

@@ -149,6 +149,28 @@ func TestRemoteTargetsSurviveTheirAgent(t *testing.T) {
 	}
 }
 
+func TestRemoteTargetsOfANodeThatDiesWithTheAggregators(t *testing.T) {
+	t.Parallel()
+	withDatabases(t, func(r *remote) {
+		for _, a := range r.all {
+			a.kill()
+		}
+		r.powerOff("node-2")
+		time.Sleep(45 * time.Second)
+		r.setReady("node-2", core.ConditionUnknown)
+		time.Sleep(75 * time.Second)
+		for _, a := range r.all {
+			a.start()
+		}
+		r.wait(10 * time.Second)
+		r.poll(2 * time.Minute)
+		for second := int64(390); second < r.second(); second += 7 {
+			r.isComplete(r.all[0], `sum(db_open)`, second, second)
+		}
+		r.wantComplete(r.second()-30, `sum(db_open)`)
+	})
+}
+
 func TestRemoteTargetsMoveWithoutLoss(t *testing.T) {
 	t.Parallel()
 	withDatabases(t, func(r *remote) {

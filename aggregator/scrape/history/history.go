@@ -93,6 +93,7 @@ type node struct {
 	listed   bool // revision is set
 	revision discovery.Revision
 	current  map[targetKey]*entry
+	remote   []Target // of current, unless refused
 	ended    []Target // within recentFor
 	// lastScraped is the last second in which the node had an agent, or 0.
 	lastScraped int64
@@ -217,11 +218,15 @@ func (h *History) updateTargets(n *node, now int64) {
 		return
 	}
 	current := map[targetKey]*entry{}
+	var remote []Target
 	for _, w := range h.cfg.Discovery.Wanted(n.name) {
 		key := targetKey{w.Labels, w.Fixed, w.Refusal}
 		current[key] = n.current[key]
 		if current[key] == nil {
 			current[key] = h.newEntry(n, w, now)
+		}
+		if t := current[key].Target; t.Remote && !t.Refused {
+			remote = append(remote, t)
 		}
 		n.needsReview = n.needsReview || w.Refusal != ""
 	}
@@ -250,6 +255,7 @@ func (h *History) updateTargets(n *node, now int64) {
 		n.listed = true
 		n.revision = revision
 		n.current = current
+		n.remote = remote
 		n.ended = append(n.ended, ended...)
 	})
 }
@@ -316,6 +322,16 @@ func (h *History) Recent(name string) (all []Target, known period.Period) {
 		}
 	}
 	return all, period.Period{From: max(h.since, time.Now().Unix()-recentFor), To: forever}
+}
+
+// Remote returns the current remote targets of all nodes.
+func (h *History) Remote() (all []Target) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	for _, n := range h.nodes {
+		all = append(all, n.remote...)
+	}
+	return all
 }
 
 func seconds(d time.Duration) int64 { return int64(d / time.Second) }

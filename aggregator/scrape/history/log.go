@@ -174,6 +174,8 @@ type Records struct {
 	Changes map[string][]eval.TargetChange
 	// Complete is the time for which aggregators have kept the records.
 	Complete period.Set
+	// Breaks has the time since the start of the period in which they have not, however short.
+	Breaks period.Set
 }
 
 // Read returns the records that overlap a period.
@@ -183,6 +185,7 @@ func (h *History) Read(p period.Period) Records {
 	all := Records{
 		Targets: map[string][]Target{}, Down: map[string]period.Set{}, Changes: map[string][]eval.TargetChange{},
 		Complete: withoutBreaks(log.Watched),
+		Breaks:   period.Of(period.Period{From: p.From, To: log.Watched.Bounds().To}).Subtract(log.Watched),
 	}
 	var b labels.ScratchBuilder
 	first := beginnings{}

@@ -83,6 +83,12 @@ func (s *scrapes) nodesOn(route *routing.Route) (nodes []string) {
 // concurrent use.
 func (s *scrapes) mayHaveSeries(o *eval.Operation, m *eval.Miss) bool {
 	jobs := s.fleet.Jobs
+	// A ScrapeConfig that awaits its Secret would otherwise fail the strict queries of every namespace. This is wrong only if
+	// its series have that label, and the aggregator has restarted since it was last scraped.
+	isOutside := m.Namespace == "" && !m.OtherLabels && !o.Scope.Has("")
+	if m.Unseen && m.Why != "" && isOutside && !jobs.IsKnown(m.Namespace, m.Job, m.Pod) {
+		return false
+	}
 	// A target that is refused may have come up since its job's scrapes failed.
 	if !m.Unseen || m.Why != "" && jobs.IsEmpty(m.Namespace, m.Job, m.Pod) {
 		return true

@@ -78,9 +78,9 @@ groups:
           and on (namespace, pod, container) kube_pod_init_container_state_started > time() - 600
         ) or (
           (
-            last_over_time({__name__=~"kube_pod_(init_)?container_status_(last_)?terminated_reason", reason="OOMKilled"}[80s])
+            last_over_time({__name__=~"kube_pod_(container|init_container)_status_(terminated|last_terminated)_reason", reason="OOMKilled"}[80s])
             unless on (__name__, uid, container)
-            {__name__=~"kube_pod_(init_)?container_status_(last_)?terminated_reason", reason="OOMKilled"} offset 80s
+            {__name__=~"kube_pod_(container|init_container)_status_(terminated|last_terminated)_reason", reason="OOMKilled"} offset 80s
           ) == 1
           and on (namespace, pod) (kube_pod_created offset 80s or last_over_time(kube_pod_created[80s]) > time() - 600)
         )

@@ -82,6 +82,13 @@ func (all *Jobs) IsEmpty(namespace, name, pod string) bool {
 	return j != nil && j.metrics != nil && len(j.metrics) == 0
 }
 
+// IsKnown reports whether the job of a pod's target has been scraped.
+func (all *Jobs) IsKnown(namespace, name, pod string) bool {
+	all.mu.RLock()
+	defer all.mu.RUnlock()
+	return all.lookup(namespace, name, pod) != nil
+}
+
 // add records the metrics of a target. There are none if its scrapes fail.
 func (all *Jobs) add(of targets.Catalog, metrics []targets.Metric) {
 	all.mu.Lock()

@@ -32,6 +32,7 @@ type Groups interface {
 type Jobs interface {
 	MayServe(namespace, job, pod string, selector model.Matchers) bool
 	IsEmpty(namespace, job, pod string) bool
+	IsKnown(namespace, job, pod string) bool
 }
 
 // A Config holds the collaborators of a [Router]. All are required.

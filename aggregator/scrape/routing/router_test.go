@@ -70,6 +70,8 @@ func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
 	return selector.Match(model.NameLabel, job+"_total") || job == "federation" && selector.Match(model.NameLabel, "up")
 }
 
+func (*cluster) IsKnown(_, _, _ string) bool { return true }
+
 func (*cluster) IsEmpty(_, _, _ string) bool { return false }
 
 func (c *cluster) uncataloged(t time.Time) []string {

@@ -83,12 +83,6 @@ func (s *scrapes) nodesOn(route *routing.Route) (nodes []string) {
 // concurrent use.
 func (s *scrapes) mayHaveSeries(o *eval.Operation, m *eval.Miss) bool {
 	jobs := s.fleet.Jobs
-	// A ScrapeConfig that awaits its Secret would otherwise fail the strict queries of every namespace. This is wrong only if
-	// its series have that label, and the aggregator has restarted since it was last scraped.
-	isOutside := m.Namespace == "" && !m.OtherLabels && !o.Scope.Has("")
-	if m.Unseen && m.Why != "" && isOutside && !jobs.IsKnown(m.Namespace, m.Job, m.Pod) {
-		return false
-	}
 	// A target that is refused may have come up since its job's scrapes failed.
 	if !m.Unseen || m.Why != "" && jobs.IsEmpty(m.Namespace, m.Job, m.Pod) {
 		return true
@@ -100,6 +94,13 @@ func (s *scrapes) mayHaveSeries(o *eval.Operation, m *eval.Miss) bool {
 		s.served[key] = may
 	}
 	return may
+}
+
+// isUnlikely reports whether a miss is that of a refused target with unknown metrics and no namespace, while an operation
+// selects one. A ScrapeConfig that awaits its Secret must not fail the strict queries of every namespace.
+func (s *scrapes) isUnlikely(o *eval.Operation, m *eval.Miss) bool {
+	isOutside := m.Namespace == "" && !m.OtherLabels && !o.Scope.Has("")
+	return isOutside && m.Unseen && m.Why != "" && !s.fleet.Jobs.IsKnown(m.Namespace, m.Job, m.Pod)
 }
 
 // concerns reports whether a node has the record of a target whose series an operation may select.

@@ -12,6 +12,8 @@ import (
 
 // withUnrecordedMoves completes the changes of a node that went down while no aggregator ran, or together with the only one. The
 // next aggregator has moved its remote targets, without knowing which they were. The node's series show that.
+//
+// If a query also selects more than [eval.MaxTargetChanges] remote targets, some of those moves go unreported.
 func (s *scrapes) withUnrecordedMoves(changes []eval.TargetChange, down period.Set) []eval.TargetChange {
 	for _, p := range down {
 		died := period.Period{From: p.From - eval.NoticeTime, To: p.From + 1}

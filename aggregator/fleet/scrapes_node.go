@@ -206,6 +206,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 	if !n.mayHaveSeries(n.operation, &m) {
 		return nil
 	}
+	isSlight := m.Why == "" && n.isGoneForGood() || n.isUnlikely(o, &m)
 	if hidden := m.Target != coverage.AnyTarget() && !o.Scope.Has(m.Namespace); hidden {
 		if !m.OtherNamespaces {
 			return nil
@@ -218,7 +219,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 	}
 	for _, p := range m.Lacking {
 		a.From, a.To = p.From, p.To
-		a.Slight = m.Why == "" && n.isGoneForGood()
+		a.Slight = isSlight
 		all = append(all, a)
 	}
 	for _, p := range m.Slight.Subtract(m.Lacking) {

@@ -251,7 +251,7 @@ func TestRemoteTargetsWithoutAnyAgentAreReported(t *testing.T) {
 		r.wantRefusal("no agent can scrape it", `sum(db_open)`, r.second())
 		r.wantResponse(http.StatusOK, "no agent can scrape it", "/api/v1/targets")
 		r.wantValue(`sum(db_open{job="other"})`, r.second(), "")
-		r.wantValue(`sum(db_open{namespace="shop"})`, r.second(), "")
+		r.wantResponse(http.StatusOK, "may have series of yours", "/strict/api/v1/query", "query", `sum(db_open{namespace="shop"})`)
 		r.joinListed("node-4").start()
 		r.wait(time.Minute)
 		r.wantComplete(r.second(), `sum(db_open)`)

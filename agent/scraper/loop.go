@@ -16,6 +16,10 @@ import (
 // onTime is how late a scrape may begin and still have the time of its schedule. Equal distances compress best.
 const onTime = 50 * time.Millisecond
 
+// maxBackdating is how late the scrape of a remote target may begin. Within a second, queries recognize another agent's as
+// the same; after that, it gets the time of its schedule.
+const maxBackdating = 3 * time.Second
+
 // settings are all that a scrape depends on. They are immutable.
 type settings struct {
 	labeler
@@ -142,11 +146,15 @@ func (l *loop) plan(now time.Time) plan {
 // outside the schedule would lower rates.
 func (l *loop) scrapeAsPlanned(ctx context.Context, p plan) {
 	at := p.scrapeTime()
-	if s := l.settings.Load(); s.target.Remote && at.Sub(p.due) >= time.Second && !l.hasRetired(p.due) {
+	s := l.settings.Load()
+	switch late := at.Sub(p.due); {
+	case !s.target.Remote || late < time.Second:
+		l.scrape(ctx, at)
+	case late <= maxBackdating:
+		l.scrape(ctx, p.due)
+	case !l.hasRetired(p.due):
 		l.mark(s, whyPaused, storableTime(l.lastScheduled(at), at))
-		return
 	}
-	l.scrape(ctx, at)
 }
 
 // scrapeTime returns the time of the samples, if the scrape begins now.

@@ -98,7 +98,7 @@ func TestHungAgentOmitsALateRemoteScrape(t *testing.T) {
 		<-l.done
 		before := len(n.ups(db))
 		next := l.plan(time.Now())
-		pass(time.Until(next.due) + 2*time.Second)
+		pass(time.Until(next.due) + maxBackdating + time.Second)
 		l.scrapeAsPlanned(t.Context(), next)
 		markers := n.stored(model.Equal(model.NameLabel, targets.MarkerMetric))
 		if len(n.ups(db)) != before || len(markers) != 1 || markers[0].T != next.due.UnixMilli() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -34,8 +33,6 @@ type scrapes struct {
 	history.Records
 	// operations are those with [eval.Operation.Checked].
 	operations []*eval.Operation
-	// remote returns the current remote targets that any of them may select.
-	remote func() []history.Target
 	// served caches [Jobs.MayServe], which may match thousands of names.
 	served map[servedKey]bool
 }
@@ -62,7 +59,6 @@ func (f *Fleet) readScrapes(all []*seriesOperation) *scrapes {
 	p := period.Of(periods...).Bounds()
 	p.From -= int64(2 * labelled.ScrapedLifetime / time.Second)
 	s.Records = f.Targets.Read(p)
-	s.remote = sync.OnceValue(s.selectRemote)
 	return s
 }
 
@@ -116,9 +112,9 @@ func (s *scrapes) concerns(o *eval.Operation, node string) bool {
 // with the longest labels.
 func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Target) {
 	node := from.node
-	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
-	changes := s.withUnrecordedMoves(s.Changes[node], o.Down)
+	changes := s.Changes[node]
 	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
+	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
 	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
 	if len(o.Down) == 0 {
 		return o, nil

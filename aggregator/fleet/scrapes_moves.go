@@ -1,43 +1,48 @@
 package fleet
 
 import (
-	"cmp"
 	"slices"
+	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// withUnrecordedMoves completes the changes of a node that went down while no aggregator ran, or together with the only one. The
-// next aggregator has moved its remote targets, without knowing which they were. The node's series show that.
-//
-// If a query also selects more than [eval.MaxTargetChanges] remote targets, some of those moves go unreported.
-func (s *scrapes) withUnrecordedMoves(changes []eval.TargetChange, down period.Set) []eval.TargetChange {
-	for _, p := range down {
-		died := period.Period{From: p.From - eval.NoticeTime, To: p.From + 1}
-		i := slices.IndexFunc(s.Breaks, func(b period.Period) bool { return b.From < died.To && died.From < b.To })
-		isRecorded := func(c eval.TargetChange) bool { return c.Moved && died.From <= c.At && c.At < p.To }
-		if i < 0 || s.Breaks[i].To >= p.To || slices.ContainsFunc(changes, isRecorded) {
-			continue
+const whyUnobserved = "the node went down while no aggregator ran, and the target may have been assigned to it"
+
+// unobservedMisses returns a miss for each remote target, if the node went down while no aggregator ran, or together with the
+// only one. The next aggregator has moved the node's targets without knowing which they were.
+func (n *nodeScrapes) unobservedMisses() (all []eval.Miss) {
+	for _, p := range n.unobserved() {
+		for _, t := range n.fleet.Targets.Remote() {
+			m, selected := n.operation.MissOf(t.Outline)
+			if !selected {
+				continue
+			}
+			m.Why = whyUnobserved
+			takeover := p.To + int64((t.Interval+targets.DeliveredWithin)/time.Second)
+			for _, missed := range n.down.Within(period.Period{From: p.From, To: takeover}) {
+				m.Add(n.operation, missed)
+			}
+			all = append(all, m)
 		}
-		changes = slices.Clone(changes)
-		for _, t := range s.remote() {
-			move := eval.TargetChange{Instance: targets.InstanceOf(t.Labels), At: s.Breaks[i].To, Removed: true, Moved: true, Interval: t.Interval}
-			changes = append(changes, move)
-		}
-		slices.SortStableFunc(changes, func(a, b eval.TargetChange) int { return cmp.Compare(a.At, b.At) })
 	}
-	return changes
+	return all
 }
 
-// selectRemote computes [scrapes.remote].
-func (s *scrapes) selectRemote() []history.Target {
-	return slices.DeleteFunc(s.fleet.Targets.Remote(), func(t history.Target) bool {
-		return !slices.ContainsFunc(s.operations, func(o *eval.Operation) bool {
-			_, selected := o.MissOf(t.Outline)
-			return selected
-		})
-	})
+// unobserved returns the time from each such failure, at the earliest, until the start of the next aggregator.
+func (n *nodeScrapes) unobserved() (all []period.Period) {
+	if len(n.Breaks) == 0 {
+		return nil
+	}
+	for _, down := range n.Down[n.from.node].Union(n.from.sources.Deleted()) {
+		earliest := down.From - eval.NoticeTime
+		i := slices.IndexFunc(n.Breaks, func(b period.Period) bool { return b.From <= down.From && earliest < b.To })
+		isRecorded := func(c eval.TargetChange) bool { return c.Moved && earliest <= c.At && c.At < down.To }
+		if i >= 0 && !slices.ContainsFunc(n.Changes[n.from.node], isRecorded) {
+			all = append(all, period.Period{From: earliest, To: n.Breaks[i].To})
+		}
+	}
+	return all
 }

@@ -62,7 +62,7 @@ func (n *nodeScrapes) narrow(misses []eval.Miss) {
 	}
 	n.recent, n.remembered = n.fleet.Targets.Recent(n.from.node)
 	var absences []coverage.Absence
-	for _, m := range slices.Concat(misses, n.targetMisses()) {
+	for _, m := range slices.Concat(misses, n.targetMisses(), n.unobservedMisses()) {
 		absences = append(absences, n.absencesOf(m)...)
 	}
 	n.keepUndescribed(len(absences) > 0)

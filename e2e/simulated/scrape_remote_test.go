@@ -40,7 +40,7 @@ func withDatabases(t *testing.T, test func(r *remote), prepare ...func(*churn)) 
 			db.serves(func(age time.Duration) string {
 				r.scrapes.Add(1)
 				const text = "db_open 1\nnode_load1 1\ndb_info{version=\"%d\"} 1\ndb_queries_total %v\n"
-				return fmt.Sprintf(text, age/(100*time.Second), 1000+2*age.Seconds())
+				return fmt.Sprintf(text, (c.second()+10)/100, 1000+2*age.Seconds())
 			})
 			addresses = append(addresses, strconv.Quote(db.address.String()))
 		}

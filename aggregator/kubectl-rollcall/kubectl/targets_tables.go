@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -20,6 +21,8 @@ const (
 	// largestMetrics is the number of metrics that a table shows, unless it is wide.
 	largestMetrics = 10
 )
+
+const aboutProbes = "For a Probe, up and down describe the prober. The metric probe_success has the result for each site."
 
 func (r *targetReport) tables() []table {
 	return []table{r.monitorTable(), r.targetTable(), r.metricTable()}
@@ -109,12 +112,17 @@ func (r *targetReport) targetTable() table {
 				scraped = clock(one.LastScrape.Unix(), r.now)
 				took = fmt.Sprintf("%.0fms", math.Ceil(1000*one.Seconds))
 			}
+			state := one.Health
 			note := one.note()
+			if p.Kind == monitor.Probe { // The row has the name of the site, but the agent scrapes the prober.
+				state = "prober " + state
+				note = strings.Replace(note, "the target returned", "the prober returned", 1)
+			}
 			if !r.wide && (r.detailed || one.Health == targets.HealthDown) { // A URL is too long for a column.
 				note = strings.TrimSuffix(one.URL+": "+note, ": ")
 			}
 			t.rows = append(t.rows, []string{
-				one.Namespace, one.name(), p.label, one.Health, strconv.Itoa(one.Series), scraped, took,
+				one.Namespace, one.name(), p.label, state, strconv.Itoa(one.Series), scraped, took,
 				one.Interval, cmp.Or(one.ScrapedBy, one.Node, "-"), one.URL, one.Labels.String(), note,
 			})
 			if one.Pod == "" {
@@ -169,6 +177,9 @@ func (r *targetReport) remarks() (lines []string) {
 	if omitted > 0 && r.tabular {
 		lines = append(lines, fmt.Sprintf("Not listed: %s with a note. Name a monitor to see all its targets.", obs.Count(omitted, "further target")))
 	}
+	if r.tabular && slices.ContainsFunc(r.Monitors, (*scrapePool).probesSites) {
+		lines = append(lines, aboutProbes)
+	}
 	for _, warning := range r.Warnings {
 		lines = append(lines, "Warning: "+sentence(warning))
 	}
@@ -177,6 +188,8 @@ func (r *targetReport) remarks() (lines []string) {
 	}
 	return lines
 }
+
+func (p *scrapePool) probesSites() bool { return p.Kind == monitor.Probe && p.Targets > 0 }
 
 // records has a row for each target, and for each monitor without one.
 func (r *targetReport) records() [][]string {

@@ -49,6 +49,9 @@ const inView = 3;
 /** @type {(target: Target) => {namespace: string, name: string}} */
 const podOf = ({ discoveredLabels: labels }) => ({ namespace: labels.__meta_kubernetes_namespace, name: labels.__meta_kubernetes_pod_name });
 
+/** @type {(target: Target) => boolean} */
+const isOfProbe = ({ scrapePool }) => scrapePool.startsWith('probe/');
+
 /** @type {(targets: Target[], health: string) => number} */
 const countOf = (targets, health) => targets.filter(target => target.health === health).length;
 
@@ -204,12 +207,19 @@ export class TargetsView {
     const nothing = this.monitors.length ? 'Nothing matches the filter.' : 'There is no ServiceMonitor or PodMonitor.';
     replace(this.lists,
       monitors.length ? '' : h('p', { class: 'soft' }, nothing),
+      monitors.some(({ listed }) => listed.some(isOfProbe)) ? this.aboutProbes() : '',
       this.section('Problems', [...critical, ...warning]),
       this.section('Scraped', good),
       this.section('Nothing to scrape', quiet));
     const metrics = monitors.flatMap(metricsOf);
     this.metrics.element.hidden = !metrics.length;
     this.metrics.show(metrics, { note: 'Each target reports only its largest metrics, so a sum may be too low.' });
+  }
+
+  /** @returns {HTMLElement} */
+  aboutProbes() {
+    const link = h('a', { href: this.queryURL('probe_success') }, 'probe_success');
+    return h('p', { class: 'soft' }, 'For a Probe, up and down describe the prober. The metric ', link, ' has the result for each site.');
   }
 
   /**
@@ -247,7 +257,11 @@ export class TargetsView {
     const failing = listed.filter(target => target.lastError || target.notes).slice(0, inView);
     const others = listed.filter(target => !failing.includes(target));
     let state = refused ? 'refused' : 'no targets';
-    if (listed.length) state = `${countOf(listed, 'up')} of ${listed.length} up, ${count(seriesOf(listed), 'series', 'series')}`;
+    if (listed.length) {
+      const share = `${countOf(listed, 'up')} of ${listed.length}`;
+      const up = kind === 'Probe' ? `prober up for ${share}` : `${share} up`;
+      state = `${up}, ${count(seriesOf(listed), 'series', 'series')}`;
+    }
     if (unlisted) state = (listed.length ? `${state}, ` : '') + `${count(unlisted, 'target')} not listed`;
     return h('li', { class: levelOf(monitor) },
       h('span', { class: 'type' }, title, h('span', { class: 'message' }, kind === 'Builtin' ? 'Built in' : kind)),
@@ -292,9 +306,11 @@ export class TargetsView {
     if (health === 'up') facts.push(count(series, 'series', 'series'));
     const state = health === 'unknown' && !lastError ? 'not scraped yet' : health;
     const history = this.queryURL(selector('up', [target], ['namespace', 'job', 'instance']));
+    const error = isOfProbe(target) ? lastError?.replace('the target returned', 'it returned') : lastError;
     return h('div', { class: 'target' },
+      isOfProbe(target) ? 'The prober for ' : '',
       pod.name ? h('a', { href: this.page.link('pod', pod.namespace, pod.name), 'data-key': key }, pod.name) : target.labels.instance,
-      ' is ', h('span', { class: health === 'down' ? 'bad' : null }, state), lastError ? `: ${lastError}` : '',
+      ' is ', h('span', { class: health === 'down' ? 'bad' : null }, state), error ? `: ${error}` : '',
       notes.map(note => h('p', { class: 'warm' }, sentence(note))),
       h('span', { class: 'message' }, h('code', {}, scrapeUrl), `, ${facts.join(', ')}. `,
         h('a', { href: history, 'data-key': `${key} up` }, 'History')));

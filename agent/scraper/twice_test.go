@@ -43,3 +43,18 @@ func TestCollectingTwiceIsNoted(t *testing.T) {
 		})
 	}
 }
+
+func TestProbesRepeatOnlyWithTheSameURL(t *testing.T) {
+	const prober = "http://blackbox:9115/probe?"
+	first := &targets.Target{Pool: "probe/monitoring/a", URL: prober + "module=http&target=shop", Labels: labels.FromStrings("job", "a")}
+	for query, want := range map[string]bool{
+		"module=http&target=shop": true,
+		"module=icmp&target=shop": false,
+		"module=http&target=bank": false,
+	} {
+		second := &targets.Target{Pool: "probe/monitoring/b", URL: prober + query, Labels: labels.FromStrings("job", "b")}
+		if got := mayRepeat(first, second); got != want {
+			t.Errorf("%s: got %v, want %v", query, got, want)
+		}
+	}
+}

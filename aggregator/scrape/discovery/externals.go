@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -184,7 +185,29 @@ func groupByName(namespace string, all []monitor.External) map[string]*host {
 			h.results = append(h.results, e.Result)
 		}
 	}
+	for _, h := range hosts {
+		noteSharedLabels(h.results)
+	}
 	return hosts
+}
+
+// noteSharedLabels adds a note to each target of a Probe or a ScrapeConfig that has the labels of another pool's target.
+// The endpoints of a ServiceMonitor get none, because they often differ only in their paths.
+func noteSharedLabels(results []monitor.Result) {
+	const note = "a target has the same labels as one of %s, so they share series such as up; give each its own jobName, or remove one"
+	for i, r := range results {
+		kind := r.Pool.Monitor.Kind
+		hasJobName := kind == monitor.Probe || kind == monitor.ScrapeConfig
+		if !hasJobName || r.Target == nil {
+			continue
+		}
+		sharesLabels := func(other monitor.Result) bool {
+			return other.Pool != r.Pool && other.Target != nil && other.Target.Labels == r.Target.Labels
+		}
+		if j := slices.IndexFunc(results, sharesLabels); j >= 0 {
+			results[i].Note = cmp.Or(r.Note, fmt.Sprintf(note, results[j].Pool.Name))
+		}
+	}
 }
 
 func (d *Discovery) setExternals(ns *namespace, found map[string]*host) {

@@ -123,6 +123,9 @@ func (m *Monitor) setProbed(s *probeSpec) ([]targets.Rule, error) {
 		group := staticGroup{Targets: static.Static, Labels: map[string]string{model.NamespaceLabel: m.Namespace}}
 		maps.Copy(group.Labels, static.Labels)
 		m.static = []staticGroup{group}
+		if s.Targets.Ingress != nil {
+			m.Notes = append(m.Notes, "targets.ingress is ignored, because targets.staticConfig takes precedence; move it to a Probe of its own")
+		}
 		return static.Relabelings, nil
 	}
 	ingress := s.Targets.Ingress

@@ -88,3 +88,14 @@ func TestServiceWithoutASelector(t *testing.T) {
 		})
 	}
 }
+
+func TestIgnoredIngressesAreNoted(t *testing.T) {
+	for fields, want := range map[string]string{
+		`staticConfig: {static: [a]}, ingress: {}`: "targets.ingress is ignored",
+		`staticConfig: {static: [a]}`:              "",
+		`ingress: {}`:                              "",
+	} {
+		m := parse(t, Probe, "monitoring", `{prober: {url: b}, targets: {`+fields+`}}`)
+		wantPart(t, strings.Join(m.Notes, "; "), want)
+	}
+}

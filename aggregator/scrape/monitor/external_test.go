@@ -99,3 +99,17 @@ func TestIgnoredIngressesAreNoted(t *testing.T) {
 		wantPart(t, strings.Join(m.Notes, "; "), want)
 	}
 }
+
+func TestProbeWithoutIngressesIsExplained(t *testing.T) {
+	const remedy = "; for other namespaces, set targets.ingress.namespaceSelector"
+	for fields, want := range map[string]string{
+		`selector: {}`:                    "there is no Ingress with rules in monitoring" + remedy,
+		`selector: {matchLabels: {a: b}}`: `no Ingress with rules in monitoring matches the selector "a=b"` + remedy,
+		`namespaceSelector: {any: true}`:  "there is no Ingress with rules in any namespace",
+	} {
+		m := parse(t, Probe, "monitoring", `{prober: {url: b}, targets: {ingress: {`+fields+`}}}`)
+		if got := m.WhyNoPods(nil).Error(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -233,7 +233,7 @@ func (m *Monitor) WhyNoPods(s *Service) error {
 	case m.subject == ofAddresses:
 		return errors.New("it lists no targets")
 	case m.subject == ofIngresses:
-		return fmt.Errorf("no Ingress with rules in %s matches the selector %q", where, m.selector)
+		return m.whyNoIngresses(where)
 	case m.OfPods():
 		return fmt.Errorf("no pod with an address in %s matches the selector %q", where, m.selector)
 	case s == nil:
@@ -244,6 +244,18 @@ func (m *Monitor) WhyNoPods(s *Service) error {
 		return fmt.Errorf("the Service %s has no selector, and no EndpointSlice with an address", s.Name)
 	}
 	return fmt.Errorf("the Service %s selects no pod with an address", s.Name)
+}
+
+// whyNoIngresses explains why a Probe selects no Ingress. where describes its namespaces.
+func (m *Monitor) whyNoIngresses(where string) error {
+	why := "there is no Ingress with rules in " + where
+	if m.selector != "" {
+		why = fmt.Sprintf("no Ingress with rules in %s matches the selector %q", where, m.selector)
+	}
+	if m.namespaces != nil {
+		why += "; for other namespaces, set targets.ingress.namespaceSelector"
+	}
+	return errors.New(why)
 }
 
 // A Pool is an endpoint of a monitor. It is immutable.

@@ -116,7 +116,8 @@ func convertService(o *corev1.Service) *monitor.Service {
 	if len(o.Spec.IPFamilies) > 0 {
 		s.Family = string(o.Spec.IPFamilies[0])
 	}
-	if o.Spec.Type != corev1.ServiceTypeExternalName && len(o.Spec.Selector) <= monitor.MaxObjectLabels {
+	s.IsExternalName = o.Spec.Type == corev1.ServiceTypeExternalName
+	if !s.IsExternalName && len(o.Spec.Selector) <= monitor.MaxObjectLabels {
 		s.Selector = o.Spec.Selector
 	}
 	for _, port := range o.Spec.Ports[:min(len(o.Spec.Ports), maxPorts)] {

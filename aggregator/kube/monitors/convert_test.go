@@ -82,3 +82,16 @@ func TestRoutesOfAnIngress(t *testing.T) {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+func TestServiceWithoutEndpointsIsExplainedByItsType(t *testing.T) {
+	m := monitor.New(&monitor.Config{}, &monitor.Object{Kind: monitor.ServiceMonitor, Namespace: "shop", Spec: `{"endpoints": [{"interval": "1m"}]}`})
+	for serviceType, want := range map[corev1.ServiceType]string{
+		corev1.ServiceTypeExternalName: "list its host in a ScrapeConfig",
+		corev1.ServiceTypeClusterIP:    "no EndpointSlice",
+	} {
+		service := convertService(&corev1.Service{Spec: corev1.ServiceSpec{Type: serviceType}})
+		if got := m.WhyNoPods(service).Error(); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", serviceType, got, want)
+		}
+	}
+}

@@ -240,6 +240,8 @@ func (m *Monitor) WhyNoPods(s *Service) error {
 		return fmt.Errorf("no Service in %s matches the selector %q; it must match the labels of the Service, not those of its pods", where, m.selector)
 	case s.isKubelets():
 		return fmt.Errorf("%w, because Rollcall reads the kubelets itself", ErrSkipped)
+	case s.IsExternalName:
+		return fmt.Errorf("the Service %s has the type ExternalName, and so no endpoints; list its host in a ScrapeConfig in a trusted namespace", s.Name)
 	case len(s.Selector) == 0:
 		return fmt.Errorf("the Service %s has no selector, and no EndpointSlice with an address", s.Name)
 	}

@@ -24,6 +24,8 @@ type Service struct {
 	// Family is its first address family: IPv4, IPv6 or, if that is unknown, empty.
 	Family                      string
 	Headless, PublishesNotReady bool
+	// IsExternalName is set if the Service is only an alias in DNS.
+	IsExternalName bool
 
 	// slices are those of a Service without a selector. pods has the endpoints in them that refer to a pod, by its name.
 	slices []*Slice

@@ -81,6 +81,10 @@ export function replace(element, ...children) {
 
 /**
  * @param {string} text
- * @returns {string} the text with a capital letter and a full stop
+ * @returns {string} the text with a full stop, and a capital letter unless it starts with a literal, such as a URL
  */
-export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1).replace(/\.?$/, '.');
+export function sentence(text) {
+  const startsWithWord = /^[a-z']+[,;.]?(\s|$)/.test(text);
+  const capitalized = startsWithWord ? text.charAt(0).toUpperCase() + text.slice(1) : text;
+  return capitalized.replace(/\.?$/, '.');
+}

@@ -22,7 +22,8 @@ targets, problems first: why a monitor selects nothing, why a target is down,
 and which metrics have the most series. Without -n, the list covers the cluster.
 
 The name of a monitor or a pod shows each of its targets. If several have that
-name, write servicemonitor/NAME, podmonitor/NAME or pod/NAME.`
+name, write servicemonitor/NAME, podmonitor/NAME, probe/NAME, scrapeconfig/NAME
+or pod/NAME.`
 
 const scrapingOff = "Scraping is off. The chart's value scrape.enabled turns it on, as do the component scrape and the flag --scrape of aggregators and agents."
 

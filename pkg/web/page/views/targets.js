@@ -204,7 +204,7 @@ export class TargetsView {
   draw() {
     const monitors = filtered(this.monitors, this.filter.value);
     const { critical = [], warning = [], good = [], quiet = [] } = Object.groupBy(monitors, levelOf);
-    const nothing = this.monitors.length ? 'Nothing matches the filter.' : 'There is no ServiceMonitor or PodMonitor.';
+    const nothing = this.monitors.length ? 'Nothing matches the filter.' : 'There is no ServiceMonitor, PodMonitor, Probe or ScrapeConfig.';
     replace(this.lists,
       monitors.length ? '' : h('p', { class: 'soft' }, nothing),
       monitors.some(({ listed }) => listed.some(isOfProbe)) ? this.aboutProbes() : '',

@@ -190,6 +190,8 @@ func (h *holder) held(e *entry) string {
 func (h *holder) doubtful(e *entry) bool {
 	node, known := h.nodeOf(e)
 	switch {
+	case h.doubtfulRate(e):
+		return true
 	case !h.needs.misledByHoles():
 		return false
 	case len(h.kinds) > 0, h.doubtfulForTarget(e):

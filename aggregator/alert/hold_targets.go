@@ -107,3 +107,15 @@ func (h *holder) doubtfulForTarget(e *entry) bool {
 	}
 	return false
 }
+
+// doubtfulRate reports whether an alert may have been returned only because missed scrapes have lowered a rate.
+func (h *holder) doubtfulRate(e *entry) bool {
+	if !h.needs.lowRate {
+		return false
+	}
+	ofOneTarget := e.Labels.Has(podLabel) || e.Labels.Has(instanceLabel)
+	if ofOneTarget && h.concernOf(e.Labels) != namesTarget {
+		return false
+	}
+	return h.doubtfulForTarget(e)
+}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -32,6 +34,35 @@ func TestAbsentTargetHolds(t *testing.T) {
 			e := &entry{Alert: Alert{Labels: labels.FromStrings(c.alert...)}}
 			if held, doubtful := h.held(e) != "", h.doubtful(e); held != c.want || doubtful != c.want {
 				t.Errorf("held is %t and doubtful %t, want %t", held, doubtful, c.want)
+			}
+		})
+	}
+}
+
+func TestLowRateOfAnAbsentTarget(t *testing.T) {
+	records := recording.NewSet([]recording.Rule{{Name: "c:rate1m", Expr: "rate(c_total[1m])"}})
+	absent := map[coverage.Target]bool{{Job: "db", Instance: "a", OtherLabels: true}: true}
+	for name, c := range map[string]struct {
+		expr, instance string
+		want           bool
+	}{
+		"a low rate":        {"rate(c_total[1m]) < 9", "a", true},
+		"on the right side": {"9 >= rate(c_total[1m])", "a", true},
+		"no increase":       {"increase(c_total[1m]) == 0", "a", true},
+		"a recorded rate":   {"c:rate1m < 9", "a", true},
+		"an average":        {"avg(rate(c_total[1m])) < 9", "", true},
+		"another target":    {"rate(c_total[1m]) < 9", "b", false},
+		"a high rate":       {"rate(c_total[1m]) > 9", "a", false},
+		"any increase":      {"increase(c_total[1m]) != 0", "a", false},
+		"a low gauge":       {"free < 9", "a", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := needsOf(rule.Rule{Alert: "A", Expr: c.expr}, new(rule.Group), records)
+			h := holder{holes: holes{targets: absent}, at: time.Now(), needs: n}
+			h.absent.update(h.at, h.targets)
+			l := labels.NewBuilder(labels.EmptyLabels()).Set(instanceLabel, c.instance).Labels()
+			if got := h.doubtful(&entry{Alert: Alert{Labels: l}}); got != c.want {
+				t.Errorf("doubtful is %t, want %t", got, c.want)
 			}
 		})
 	}

@@ -45,6 +45,8 @@ type needs struct {
 	callsAbsent bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
 	shortfall bool
+	// lowRate is set if the rule matches a rate or increase that is too low, as missed scrapes make it.
+	lowRate bool
 	// up is set if the rule reads the metric up.
 	up bool
 	// journal is set if the rule reads a metric that the aggregator supplies itself.
@@ -79,7 +81,10 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	n.rewritesLabels = in.Foreign
 	isTotal := func(used recording.Input) bool { return hasTotal(used.Expr, false) }
 	recordsTotal := in.Foreign || slices.ContainsFunc(in.Exprs[1:], isTotal)
+	isRate := func(used recording.Input) bool { return hasRate(used.Expr, false) }
+	recordsRate := slices.ContainsFunc(in.Exprs[1:], isRate)
 	for _, input := range in.Exprs {
+		n.lowRate = n.lowRate || matchesLowRate(input.Expr, recordsRate)
 		n.inspect(input.Expr, recordsTotal)
 		if input.ReadsOwnMetrics {
 			n.ofOwnMetrics = append(n.ofOwnMetrics, input.Text)
@@ -96,6 +101,40 @@ func hasTotal(expr parser.Expr, recorded bool) (found bool) {
 			found = found || node.Op == parser.SUM || node.Op == parser.COUNT
 		case *parser.VectorSelector:
 			found = found || recorded
+		}
+		return nil
+	})
+	return found
+}
+
+// hasRate reports whether an expression contains a rate or increase. If recorded is set, any selector may be one.
+func hasRate(expr parser.Expr, recorded bool) (found bool) {
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		switch node := node.(type) {
+		case *parser.Call:
+			found = found || node.Func.Name == "rate" || node.Func.Name == "increase"
+		case *parser.VectorSelector:
+			found = found || recorded
+		}
+		return nil
+	})
+	return found
+}
+
+// matchesLowRate reports whether a lower rate or increase can satisfy a comparison. See [hasRate] for recorded.
+func matchesLowRate(expr parser.Expr, recorded bool) (found bool) {
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		x, ok := node.(*parser.BinaryExpr)
+		if !ok {
+			return nil
+		}
+		switch x.Op {
+		case parser.LSS, parser.LTE:
+			found = found || hasRate(x.LHS, recorded)
+		case parser.GTR, parser.GTE:
+			found = found || hasRate(x.RHS, recorded)
+		case parser.EQLC:
+			found = found || hasRate(x, recorded)
 		}
 		return nil
 	})

@@ -295,7 +295,7 @@ func (r *reading) notes() (all []string) {
 		all = append(all, "the label namespace of some series was renamed to exported_namespace; to keep it, add the namespaces of the pod and its monitor to alerts.trustedNamespaces")
 	}
 	if t := r.labeler.target; !t.HasPod() && r.cache.metrics["node_cpu_seconds_total"] != nil {
-		all = append(all, fmt.Sprintf("a selector of node_exporter's metrics reads only the cluster's nodes, unless it has job=%q", t.Labels.Get(targets.JobLabel)))
+		all = append(all, fmt.Sprintf("the built-in alerts and recording rules about nodes omit this machine; add your own for job=%q", t.Labels.Get(targets.JobLabel)))
 	}
 	if r.repeated > 0 {
 		all = append(all, fmt.Sprintf("ignored %s with the labels of an earlier one", obs.Count(r.repeated, "sample")))

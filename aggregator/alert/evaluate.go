@@ -12,6 +12,7 @@ import (
 
 	prom "github.com/prometheus/prometheus/promql"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -76,7 +77,9 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			m.finish(j, recordings.RecentFailure(recordOf(j.rule, j.group)))
 		default:
 			queried = append(queried, j)
-			queries = append(queries, promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace})
+			q := promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace}
+			q.NoMachines = j.group.Source == rule.FromBuiltin
+			queries = append(queries, q)
 		}
 	}
 	results := m.batchWithCompanion(ctx, jobs[0].at, queries)
@@ -203,6 +206,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 
 	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
+	h.scraped = h.scraped || j.needs.machineSelectors(m.env.Evaluator) > 0
 	j.failedRules = j.failedRules.next(j.at, result.Result.FailedRules)
 	h.failedRules = j.failedRules
 	h.ownLabels = j.rule.Labels

@@ -53,12 +53,15 @@ type needs struct {
 	journal bool
 	// scraped is set if a selector can match scraped series, and does not name a recording rule.
 	scraped bool
+	// stored is as in [recording.Inputs]. It is nil for a built-in rule, which reads no machines.
+	stored []model.Matchers
 	// rewritesLabels is set if the labels of its result may differ from those of the series that decide it.
 	rewritesLabels bool
-	// unreachable is nil until [needs.lacks] has checked the selectors. It does so again only if hidden changes, which has
-	// those of probes whose series only other namespaces have.
+	// unreachable is nil until [needs.lacks] has checked the selectors. It does so again only if hidden or machines changes.
+	// hidden has those of probes whose series only other namespaces have, and machines is [needs.machineSelectors].
 	unreachable *reach.Report
 	hidden      []probe
+	machines    int
 	err         error
 }
 
@@ -73,6 +76,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	}
 	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored)}
 	if g.Source != rule.FromBuiltin {
+		n.stored = in.Stored
 		n.jobs = builtinJobsOf(in.Stored)
 		n.back = g.Offset + in.Back
 		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)
@@ -171,6 +175,16 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 	})
 }
 
+// machineSelectors returns the number of selectors that satisfy [catalog.MayMatchMachines] at present.
+func (n *needs) machineSelectors(c Catalogue) (count int) {
+	for _, ms := range n.stored {
+		if catalog.MayMatchMachines(ms, c.Scraped()) {
+			count++
+		}
+	}
+	return count
+}
+
 // lacks returns what the rule needs and cannot get at present. hidden is like that field.
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidden []probe) (all []promql.Lack) {
 	missing := n.unknown
@@ -195,7 +209,9 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	if len(all) > 0 {
 		return all
 	}
-	if n.unreachable == nil || !slices.Equal(hidden, n.hidden) {
+	machines := n.machineSelectors(c)
+	isOutdated := machines != n.machines || !slices.Equal(hidden, n.hidden)
+	if n.unreachable == nil || isOutdated {
 		scope.Hidden = func(ms model.Matchers) bool {
 			p, ok := probeOf(scope.Namespace, ms)
 			return ok && slices.Contains(hidden, p)
@@ -206,6 +222,7 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 		}
 		n.unreachable = &report
 		n.hidden = hidden
+		n.machines = machines
 	}
 	if n.unreachable.Decisive {
 		return n.unreachable.Lacks

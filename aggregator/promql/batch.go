@@ -25,6 +25,8 @@ type Query struct {
 	Namespace string
 	// Unconfined lets a query read all namespaces, within the limits of its own.
 	Unconfined bool
+	// NoMachines is as in [Options].
+	NoMachines bool
 }
 
 // A BatchResult is the outcome of a [Query]. Exactly one of its fields is set.
@@ -98,7 +100,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recordi
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}
-	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules.For(q.Namespace), inBatch: true})
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules.For(q.Namespace), NoMachines: q.NoMachines, inBatch: true})
 	cause := context.Cause(ctx)
 	if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
 		return nil, cause

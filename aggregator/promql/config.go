@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -56,6 +57,7 @@ type Config struct {
 
 // Scraped describes what targets have recently had. *delivery.Catalog implements it.
 type Scraped interface {
+	catalog.Machines
 	// Has reports whether a target has had a metric that may belong to a namespace, or to any if that is empty.
 	Has(namespace, metric string) bool
 	// HasJob reports whether a target has had one of [targets.BuiltinJobs].

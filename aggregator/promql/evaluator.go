@@ -64,7 +64,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
 		parser: expression.NewCachingParser(), cache: cache.New(cfg.Memory.CacheBytes()),
-		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scrapes: cfg.Scraped != nil},
+		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scrapes: cfg.Scraped != nil, Machines: cfg.Scraped},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
 		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.maxTimeout(), LookbackDelta: e.defaultLookback(),
@@ -125,6 +125,8 @@ type Options struct {
 	Account *budget.Account
 	// Recordings, if not nil, replace those of [Config.Recordings].
 	Recordings *recording.Set
+	// NoMachines limits the metrics of node_exporter to the cluster's nodes, unless a selector lists only other jobs.
+	NoMachines bool
 
 	// inBatch is set for a query of [Evaluator.Batch].
 	inBatch bool
@@ -198,6 +200,9 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
 		own := *e
 		own.resolver.Recordings = rules
+		if opts.NoMachines {
+			own.resolver.Machines = nil
+		}
 		s := &Session{evaluator: &own, opts: opts, failures: newRuleFailures(), defaultsLookback: defaultsLookback, needsTime: needsTime}
 		s.covered = s.newUnion()
 		return cmp.Or(run(ctx, s), failure())

@@ -23,7 +23,8 @@ import (
 // series if it has one for every selector of the definition.
 func (l *listing) listComputed(ctx context.Context, r *catalog.Rule, ms model.Matchers, each func(labels.Labels) error) error {
 	var inputs []selector.Selector
-	syntax.EachSelector(r.Definition(ms), func(v *parser.VectorSelector) { inputs = append(inputs, l.resolver.Resolve(ctx, v.LabelMatchers)) })
+	expr := l.resolver.Definition(r, ms)
+	syntax.EachSelector(expr, func(v *parser.VectorSelector) { inputs = append(inputs, l.resolver.Resolve(ctx, v.LabelMatchers)) })
 	inner := *l
 	inner.by = grouping{}
 	for _, name := range r.Entity {

@@ -19,7 +19,7 @@ import (
 
 // fetchRule evaluates a rule, and adds its matching series to the set.
 func (q *querier) fetchRule(ctx context.Context, r *catalog.Rule, ms model.Matchers, hints *storage.SelectHints, set *seriesset.Set) error {
-	expr := r.Definition(ms)
+	expr := q.resolver.Definition(r, ms)
 	at := q.stepsOf(hints)
 	if hints.Range > 0 {
 		start, err := q.firstInput(ctx, expr, at, aggregate.MaxSteps, set)

@@ -237,6 +237,12 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 			return err
 		}
 	}
+	if p.Machines {
+		groups = maps.Clone(groups)
+		if err := p.addMachines(ctx, q, at, groups, set); err != nil {
+			return err
+		}
+	}
 	if p.Top != 0 { // The engine would copy each point of each group.
 		groups = maps.Clone(groups)
 		if err := eval.DropOutranked(groups, p.Top, at.Count(), set.Reserve); err != nil {

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/prometheus/prometheus/promql"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/approximation"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
@@ -13,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 // switchedNodes is how many nodes whose source was switched on or off are evaluated at a time. It bounds
@@ -85,13 +88,18 @@ func (r *remainder) evaluate(ctx context.Context, q *querier, from, to int) erro
 			values = eval.NoValues(r.steps.Count())
 			r.groups[s.Metric] = values
 		}
-		for _, p := range s.Floats {
-			if v := &values[r.steps.Before(p.T)]; eval.IsAbsent(*v) {
-				*v = p.F
-			} else {
-				*v = r.Op.Operator.Combine(*v, p.F)
-			}
-		}
+		combine(r.Op.Operator, values, s.Floats, r.steps)
 	}
 	return q.reportMissing(&result.Coverage, r.set)
+}
+
+// combine aggregates points into the values of their steps.
+func combine(operator aggregate.Operator, values []float64, points []promql.FPoint, at seriesset.Steps) {
+	for _, p := range points {
+		if v := &values[at.Before(p.T)]; eval.IsAbsent(*v) {
+			*v = p.F
+		} else {
+			*v = operator.Combine(*v, p.F)
+		}
+	}
 }

@@ -20,6 +20,7 @@ type Lack = reach.Lack
 func (e *Evaluator) Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report {
 	scope.Served = e.fleet.Policy().Namespaces
 	scope.Scrapes = e.cfg.Scraped != nil
+	scope.Machines = e.cfg.Scraped
 	return reach.Check(ctx, text, scope)
 }
 

@@ -42,37 +42,37 @@ func NamesKubelets(ms model.Matchers) bool {
 // Reserved returns the sorted names of the metrics that no scraped series has. The caller must not modify them.
 func Reserved() []string { return reserved() }
 
-// MayBeScraped reports whether scraped series can match.
+func isReserved(name string) bool {
+	_, found := slices.BinarySearch(reserved(), name)
+	return found || name == ""
+}
+
+func isOwnJob(job string) bool { return targets.IsReservedJob(job, false) }
+
+// MayBeScraped reports whether scraped series can match in any cluster. See [MayMatchMachines] for further selectors.
 func MayBeScraped(ms model.Matchers) bool {
-	isReserved := func(name string) bool {
-		_, found := slices.BinarySearch(reserved(), name)
-		return found || name == ""
-	}
-	isOwnJob := func(job string) bool { return targets.IsReservedJob(job, false) }
-	if SelectsMachines(ms) {
+	if namesMachineJobs(ms) {
 		return true
 	}
 	return !requiresOneOf(ms, model.NameLabel, isReserved) && !requiresOneOf(ms, targets.JobLabel, isOwnJob)
 }
 
-// SelectsMachines reports whether matchers select a metric of node_exporter in jobs other than Rollcall's own. Other
-// selectors of those metrics skip the scraped series, so that nodes can still aggregate them.
-func SelectsMachines(ms model.Matchers) bool {
-	isOtherJob := func(job string) bool { return job != "" && !targets.IsReservedJob(job, false) }
-	return requiresOneOf(ms, model.NameLabel, targets.IsMachineMetric) && requiresOneOf(ms, targets.JobLabel, isOtherJob)
-}
-
 // requiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.
 func requiresOneOf(ms model.Matchers, label string, is func(string) bool) bool {
 	return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
-		var values []string
-		switch {
-		case m.Name != label:
-		case m.Type == labels.MatchEqual:
-			values = []string{m.Value}
-		case m.Type == labels.MatchRegexp:
-			values = m.SetMatches()
-		}
+		values := listedValues(m, label)
 		return len(values) > 0 && !slices.ContainsFunc(values, func(value string) bool { return !is(value) })
 	})
+}
+
+// listedValues returns the values of a label that a matcher accepts, or nil if it does not list them.
+func listedValues(m *labels.Matcher, label string) []string {
+	switch {
+	case m.Name != label:
+	case m.Type == labels.MatchEqual:
+		return []string{m.Value}
+	case m.Type == labels.MatchRegexp:
+		return m.SetMatches()
+	}
+	return nil
 }

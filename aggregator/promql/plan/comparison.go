@@ -57,7 +57,7 @@ func (p *planner) planExtreme(a *parser.AggregateExpr, c aggregate.Comparison, a
 
 // having lets nodes omit the groups that fail a comparison, if each group lies on one node.
 func (p *Plan) having(c aggregate.Comparison) {
-	if p.Pushdown != nil && p.Pushdown.Op.GroupsByNode() {
+	if p.Pushdown != nil && p.Pushdown.groupsByNode() {
 		p.Pushdown.Op.Having = c
 	}
 }

@@ -29,7 +29,7 @@ func (p *planner) inline(a *parser.AggregateExpr) {
 		return
 	}
 	a.Grouping = grouping
-	a.Expr = r.Definition(v.LabelMatchers)
+	a.Expr = p.Resolver.Definition(r, v.LabelMatchers)
 	syntax.EachSelector(a.Expr, func(s *parser.VectorSelector) {
 		s.OriginalOffset = v.OriginalOffset
 		s.OriginalOffsetExpr = v.OriginalOffsetExpr

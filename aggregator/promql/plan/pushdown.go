@@ -26,11 +26,20 @@ type Pushdown struct {
 	Text string
 	// Top is like that of Op, but applies to the merged groups, which may span nodes.
 	Top int
+	// Machines is set if Text is also evaluated over the scraped series, whose groups are merged with those of Op.
+	Machines bool
 }
+
+// groupsByNode reports whether one node computes the whole of each group. A machine may have the labels of a node.
+func (p *Pushdown) groupsByNode() bool { return !p.Machines && p.Op.GroupsByNode() }
 
 // planPushdown returns the plan of an aggregation over the series of m, or nil if the engine has to
 // compute it.
 func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Selector, at seriesset.Steps) *Plan {
+	addsMachines := m.Machines && m.CountKnown() > 0 && m.Matchers.Required(model.NameLabel) != ""
+	if addsMachines {
+		m.Scraped = false
+	}
 	op, ok := p.selectionFor(m)
 	if !ok {
 		return nil
@@ -52,7 +61,7 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 	if !isValid(op) || p.isCostlyQuantile(&op) {
 		return nil
 	}
-	return &Plan{Steps: at, Pushdown: &Pushdown{Op: op, Text: a.String()}}
+	return &Plan{Steps: at, Pushdown: &Pushdown{Op: op, Text: a.String(), Machines: addsMachines}}
 }
 
 // isCostlyQuantile reports whether a valid aggregate may exceed [maxQuantilePoints].
@@ -87,9 +96,12 @@ func (p *planner) selectionFor(m selector.Selector) (op eval.Operation, ok bool)
 	return op, true
 }
 
-// needsCounts reports whether the plan is an average that may have to be merged with that of an approximation.
+// needsCounts reports whether the plan is an average that may have to be merged with that of an approximation or of machines.
 func (p *Plan) needsCounts() bool {
-	return p.Pushdown != nil && p.Pushdown.Op.OnlyEnabled && p.Pushdown.Op.Operator == aggregate.Avg
+	if p.Pushdown == nil || p.Pushdown.Op.Operator != aggregate.Avg {
+		return false
+	}
+	return p.Pushdown.Op.OnlyEnabled || p.Pushdown.Machines
 }
 
 // asQuotient returns an average as the quotient of a sum and a count. They share the operand, so the planner

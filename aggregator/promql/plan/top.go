@@ -33,7 +33,7 @@ func (p *planner) planTop(a *parser.AggregateExpr, at seriesset.Steps) *Plan {
 	if a.Op == parser.BOTTOMK {
 		pushdown.Top = -pushdown.Top
 	}
-	if pushdown.Op.GroupsByNode() {
+	if pushdown.groupsByNode() {
 		pushdown.Op.Top = pushdown.Top
 	}
 	return found

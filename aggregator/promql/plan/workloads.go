@@ -46,6 +46,9 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	if found == nil || found.Pushdown.Op.Scraped || found.Pushdown.Op.Start != at.Start-owners.offset {
 		return nil
 	}
+	if found.Pushdown.Machines {
+		return nil
+	}
 	if !found.Pushdown.Op.Summary && found.Pushdown.Op.Window > maxSourceWindow {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -24,10 +25,18 @@ type Scope struct {
 	Served []string
 	// Scrapes is set if targets are scraped. Their series may have any labels.
 	Scrapes bool
+	// Machines may be nil.
+	Machines catalog.Machines
 	// Recordings holds the users' recording rules. It may be nil.
 	Recordings *recording.Set
 	// Hidden, if not nil, reports whether only other namespaces have the scraped series of a selector.
 	Hidden func(model.Matchers) bool
+}
+
+// mayBeScraped reports whether scraped series can match. Machines belong to trusted namespaces.
+func (s *Scope) mayBeScraped(ms model.Matchers) bool {
+	ofMachines := s.Namespace == "" && catalog.MayMatchMachines(ms, s.Machines)
+	return ofMachines || s.Scrapes && catalog.MayBeScraped(ms)
 }
 
 // A Report lists the selectors of an expression that are out of its reach.

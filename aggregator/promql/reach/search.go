@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -33,7 +32,7 @@ func (c *checker) firstUnrecorded(ctx context.Context, rules []*recording.Entry,
 type labelSearch struct {
 	matcher    *labels.Matcher
 	recordings *recording.Set
-	scrapes    bool
+	scope      *Scope
 	// visited holds the rules that need no second visit, because the search ends at its first success.
 	visited map[*recording.Entry]bool
 	// steps points to [checker.searchSteps].
@@ -41,7 +40,7 @@ type labelSearch struct {
 }
 
 func (c *checker) searchFor(m *labels.Matcher) labelSearch {
-	return labelSearch{matcher: m, recordings: c.scope.Recordings, scrapes: c.scope.Scrapes, visited: map[*recording.Entry]bool{}, steps: &c.searchSteps}
+	return labelSearch{matcher: m, recordings: c.scope.Recordings, scope: &c.scope, visited: map[*recording.Entry]bool{}, steps: &c.searchSteps}
 }
 
 // step counts a visit, and reports whether the search may continue.
@@ -99,7 +98,7 @@ func (s labelSearch) inSelector(ctx context.Context, ms model.Matchers) bool {
 		return true
 	}
 	rules := s.recordings.Matching(ms)
-	if len(rules) == 0 && (resolve(ctx, ms).Count() == 0 || s.scrapes && catalog.MayBeScraped(ms)) {
+	if len(rules) == 0 && (resolve(ctx, ms).Count() == 0 || s.scope.mayBeScraped(ms)) {
 		return true // The selector has a lack of its own, with a better reason.
 	}
 	return resolve(ctx, ms.With(s.matcher)).Count() > 0 || s.inRules(ctx, rules)

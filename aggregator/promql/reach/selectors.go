@@ -42,7 +42,7 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	switch {
 	case slices.ContainsFunc(rules, c.scope.Recordings.IsForeign):
 		return varying
-	case len(rules) == 0 && c.scope.Scrapes && catalog.MayBeScraped(ms):
+	case len(rules) == 0 && c.scope.mayBeScraped(ms):
 		return c.scraped(v)
 	case len(rules) > 0 && known: // A pattern matches both kinds of metrics.
 		return varying

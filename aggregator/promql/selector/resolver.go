@@ -5,14 +5,17 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A Resolver finds the metrics that label matchers select.
@@ -23,6 +26,8 @@ type Resolver struct {
 	HasJournal bool
 	// Scrapes is set if targets are scraped.
 	Scrapes bool
+	// Machines is nil if selectors match the series of machines only by listing their jobs.
+	Machines catalog.Machines
 	// Recordings are the users' rules that selectors can match. It may be nil.
 	Recordings *recording.Set
 	View       View
@@ -41,7 +46,9 @@ type View struct {
 	Raw bool
 	// Optional omits a source that was off without a warning.
 	Optional bool
-	// Nodes, if not nil, is added to every selector.
+	// OnlyScraped makes selectors match scraped series, and no others.
+	OnlyScraped bool
+	// Nodes, if not nil, is added to every selector. Machines then do not match.
 	Nodes *labels.Matcher
 }
 
@@ -76,6 +83,10 @@ func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
 // Resolve returns the selector with the given matchers, in the resolver's view. The result is
 // incomplete if ctx has ended.
 func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
+	machines := r.matchesMachines(ms)
+	if r.View.OnlyScraped || machines && catalog.NamesAddresses(ms) {
+		return Selector{Matchers: ms, Scraped: true}
+	}
 	// The owners of pods have no label node, so the caller must limit the query of their logs to View.Nodes.
 	if r.View.Nodes != nil && ms.Required(model.NameLabel) != eval.OwnersFamily {
 		ms = append(slices.Clip(ms), r.View.Nodes)
@@ -97,7 +108,25 @@ func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
 		m.Scraped = r.Scrapes && catalog.MayBeScraped(ms) && !m.namesRule(r.Recordings)
 		m.Shared = m.Scraped && m.collectsOnlyShared() && !catalog.NamesKubelets(ms)
 	}
+	m.Machines = machines
+	m.Scraped = m.Scraped || machines
 	return m
+}
+
+func (r Resolver) matchesMachines(ms model.Matchers) bool {
+	ofNodes := r.View.Approximations || r.View.Nodes != nil
+	return !ofNodes && catalog.MayMatchMachines(ms, r.Machines)
+}
+
+// Definition is like [catalog.Rule.Definition], but excludes machines. Built-in rules describe the cluster's nodes.
+func (r Resolver) Definition(rule *catalog.Rule, ms model.Matchers) parser.Expr {
+	expr := rule.Definition(ms)
+	syntax.EachSelector(expr, func(v *parser.VectorSelector) {
+		if r.matchesMachines(v.LabelMatchers) {
+			v.LabelMatchers = append(v.LabelMatchers, model.OneOf(targets.JobLabel, targets.OwnJobs()))
+		}
+	})
+	return expr
 }
 
 // Available returns the selector without the metrics of kinds that are not watched, if it also matches

@@ -30,6 +30,8 @@ type Selector struct {
 	Collected, Approximated []string
 	// Scraped is set if scraped series may match. Only the nodes know their metrics.
 	Scraped bool
+	// Machines is set if Scraped is set only because of [catalog.MayMatchMachines].
+	Machines bool
 	// Shared is set if scraped series may match, and all of Collected are [catalog.IsShared]. The selector then
 	// does not need their source, and has the kubelet's series only where that is on.
 	Shared bool

@@ -20,6 +20,8 @@ const (
 	maxBytes, maxNamespaceBytes, metricOverhead = 32 << 20, 2 << 20, 160
 	// maxFetched limits the hashes that are remembered.
 	maxFetched = 50_000
+	// fillsWithin is how long after the first agent's report the others may take. It allows for one retry.
+	fillsWithin = 2*requestTimeout + retryAfter
 )
 
 // A Catalog describes the metrics that targets have had in the last day, since this aggregator's start. It supplies
@@ -37,6 +39,10 @@ type Catalog struct {
 	// fetched has the time at which each catalog was fetched.
 	fetched map[targets.Catalog]time.Time
 	expired time.Time
+	// failing has the time at which each job last had a target without metrics that may be a machine.
+	failing map[jobName]time.Time
+	// firstReport is zero until an agent has reported.
+	firstReport time.Time
 }
 
 type namespaceCatalog struct {
@@ -57,7 +63,7 @@ func (e *entry) bytes() int {
 func newCatalog() *Catalog {
 	return &Catalog{
 		namespaces: map[string]*namespaceCatalog{}, names: map[string]int{}, jobs: map[string]time.Time{},
-		served: newJobs(), fetched: map[targets.Catalog]time.Time{}, expired: time.Now(),
+		served: newJobs(), fetched: map[targets.Catalog]time.Time{}, expired: time.Now(), failing: map[jobName]time.Time{},
 	}
 }
 
@@ -71,6 +77,23 @@ func (c *Catalog) Has(namespace, metric string) bool {
 	}
 	for name, ns := range c.namespaces {
 		if e, ok := ns.metrics[metric]; ok && (name == namespace || e.trusted) {
+			return true
+		}
+	}
+	return false
+}
+
+// MachinesMayHave reports whether a target without a pod may have a metric that Rollcall has for the cluster's nodes.
+// It also returns true until agents have reported, and while a job of such targets has not served any metric.
+func (c *Catalog) MachinesMayHave(metric string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	isFilling := c.firstReport.IsZero() || time.Since(c.firstReport) < fillsWithin
+	if isFilling || c.names[metric] > 0 { // Agents refuse these names from other targets.
+		return true
+	}
+	for name := range c.failing {
+		if c.served.IsEmpty(name.namespace, name.job, "") {
 			return true
 		}
 	}
@@ -134,9 +157,16 @@ func (c *Catalog) addFailing(catalogs []targets.Catalog) {
 func (c *Catalog) unknown(catalogs []targets.Catalog) (wanted []targets.Catalog) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.firstReport.IsZero() {
+		c.firstReport = time.Now()
+	}
 	for _, one := range catalogs {
-		if slices.Contains(targets.BuiltinJobs(), one.Job) {
+		mayBeMachine := one.Trusted && one.Workload == ""
+		switch {
+		case slices.Contains(targets.BuiltinJobs(), one.Job):
 			c.jobs[one.Job] = time.Now()
+		case mayBeMachine && one.Hash == "":
+			c.failing[jobName{namespace: one.Namespace, job: one.Job}] = time.Now()
 		}
 		if _, known := c.fetched[one]; !known && one.Hash != "" && len(wanted) < maxFetches && !slices.Contains(wanted, one) {
 			wanted = append(wanted, one)
@@ -195,6 +225,7 @@ func (c *Catalog) expire() {
 	c.expired = time.Now()
 	c.served.expire()
 	maps.DeleteFunc(c.fetched, func(_ targets.Catalog, at time.Time) bool { return time.Since(at) >= refetchAfter })
+	maps.DeleteFunc(c.failing, func(_ jobName, at time.Time) bool { return time.Since(at) >= refetchAfter })
 	maps.DeleteFunc(c.jobs, func(_ string, at time.Time) bool { return time.Since(at) >= keepFor })
 	for namespace, ns := range c.namespaces {
 		for name, e := range ns.metrics {

@@ -52,7 +52,7 @@ func (s *Source) newReader(at time.Time, timeout time.Duration) *reader {
 }
 
 func (r *reader) options() promql.Options {
-	return promql.Options{Timeout: max(time.Until(r.deadline), time.Millisecond), MinShare: promql.AnyShare}
+	return promql.Options{Timeout: max(time.Until(r.deadline), time.Millisecond), MinShare: promql.AnyShare, NoMachines: true}
 }
 
 // accept records the outcome of a query, and reports whether it has a result.

@@ -23,6 +23,21 @@ func (c *churn) wantRouted(query string, want float64, wantAgents string) {
 	}
 }
 
+func TestQueryOfPodsGoesOnlyToTheNodesOfTheirWorkloads(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "web-0")
+		c.deploy("node-1", "shop", "web-1")
+		c.deploy("node-2", "shop", "cart-0")
+		c.deploy("node-2", "shop", "cart-1")
+		c.wait(7 * time.Minute)
+		c.wantRouted(`count(http_requests_total{pod="web-1"})`, 1, "node-1")
+		c.wantRouted(`count(http_requests_total{pod=~"cart-0|cart-1"})`, 2, "node-2")
+		c.wantRouted(`count(http_requests_total{pod!~"cart-0|cart-2"})`, 3, "node-1 node-2")
+		c.wantRouted(`count(http_requests_total{pod=~"cart-0|w.*"})`, 3, "node-1 node-2")
+	})
+}
+
 func TestQueryGoesOnlyToTheNodesOfItsTargets(t *testing.T) {
 	t.Parallel()
 	withScraping(t, func(c *churn) {

@@ -59,6 +59,8 @@ type Groups struct {
 	groups map[groupKey]*placedGroup
 	// known is the time for which no target is missing. It is empty while a watch fails.
 	known period.Period
+	// listed caches the result of All. It is nil after a change.
+	listed []Group
 }
 
 type placedGroup struct {
@@ -68,15 +70,18 @@ type placedGroup struct {
 	ends  map[string]period.Period // see [Groups.EndsOf]
 }
 
-// All returns the groups, and the time for which they have all targets that any agent has scraped.
+// All returns the groups, and the time for which they have all targets that any agent has scraped. The caller must not
+// modify them.
 func (g *Groups) All() (all []Group, known period.Period) {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	all = make([]Group, 0, len(g.groups))
-	for _, placed := range g.groups {
-		all = append(all, placed.Group)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.listed == nil {
+		g.listed = make([]Group, 0, len(g.groups))
+		for _, placed := range g.groups {
+			g.listed = append(g.listed, placed.Group)
+		}
 	}
-	return all, g.known
+	return g.listed, g.known
 }
 
 // NodesOf returns the time in which each node has had a target of a group.
@@ -133,6 +138,7 @@ func (g *Groups) addUnknown(node string, p period.Period) {
 
 // place adds a target to its group, and lets the group end on that node with it. The caller holds g.mu.
 func (g *Groups) place(node string, t Target) {
+	g.listed = nil
 	key := groupKeyOf(t.Outline)
 	placed := g.groups[key]
 	if placed == nil {
@@ -160,6 +166,7 @@ func (g *Groups) commit(now int64, current bool) {
 	if now%expireEvery != 0 {
 		return
 	}
+	g.listed = nil
 	isOld := func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor }
 	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
 		maps.DeleteFunc(placed.nodes, isOld)

@@ -15,11 +15,26 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
-// The APIServices that route metrics.k8s.io to a Service, one for each version.
+// The APIServices that route an API group to a Service, one for each version.
 const (
 	apiServiceV1beta1 = "v1beta1.metrics.k8s.io"
 	apiServiceV1      = "v1.metrics.k8s.io"
+
+	apiServiceCustomV1beta1 = "v1beta1.custom.metrics.k8s.io"
+	apiServiceCustomV1beta2 = "v1beta2.custom.metrics.k8s.io"
 )
+
+// An apiGroup is an API group that aggregators serve.
+type apiGroup struct {
+	name string
+	// component is the kustomize component that has the group's APIServices and the rights to them.
+	component string
+}
+
+// grant names the permission that an aggregator needs, for error messages.
+func (g apiGroup) grant() string {
+	return "apiservices (apiregistration.k8s.io), as the component " + g.component + " does"
+}
 
 // Another controller may keep reverting our updates. They are therefore rate limited, to a
 // burst of changesAtOnce and then one per changeEvery.
@@ -30,7 +45,8 @@ const (
 
 // An apiService keeps the CAs current in one APIService.
 type apiService struct {
-	name string
+	name  string
+	group apiGroup
 	// optional is true if the RBAC rules of a release do not cover this name. A missing read
 	// permission is then not reported as a problem.
 	optional bool
@@ -104,13 +120,13 @@ func (r *apiService) reconcile(ctx context.Context) (settled bool, err error) {
 	_, err = r.services.Update(ctx, o, meta.UpdateOptions{})
 	switch {
 	case err == nil:
-		r.log.Info("the API server trusts this fleet's CA for metrics.k8s.io", "apiservice", r.name)
+		r.log.Info("the API server trusts this fleet's CA", "apiservice", r.name)
 		return false, nil // until the watch shows it
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return false, nil // the watch will deliver the current state
 	}
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("%w; grant this aggregator's service account update on %s", err, grant)
+		err = fmt.Errorf("%w; grant this aggregator's service account update on %s", err, r.group.grant())
 	}
 	return false, fmt.Errorf("put the CA into APIService %s: %w", r.name, err)
 }

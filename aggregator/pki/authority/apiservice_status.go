@@ -2,15 +2,13 @@ package authority
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	registration "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 )
 
-// grant names the permission that an aggregator needs, for error messages.
-const grant = "apiservices (apiregistration.k8s.io), as the component metrics-api does"
-
-// A RegistrationStatus describes where the API server routes metrics.k8s.io, and any
+// A RegistrationStatus describes where the API server routes a metrics API, and any
 // problems with that. It is served as JSON.
 type RegistrationStatus struct {
 	// Summary summarizes the status in one sentence.
@@ -29,18 +27,38 @@ type RegistrationStatus struct {
 	Problems []string  `json:"problems,omitempty"`
 	// V1 is the state of metrics.k8s.io/v1. The fields above are about v1beta1.
 	V1 *RegistrationStatus `json:"v1,omitempty"`
+	// CustomV1beta1 and CustomV1beta2 are the states of custom.metrics.k8s.io. They are nil
+	// without [RegistrationConfig.Custom].
+	CustomV1beta1 *RegistrationStatus `json:"customV1beta1,omitempty"`
+	CustomV1beta2 *RegistrationStatus `json:"customV1beta2,omitempty"`
 }
 
-// Status returns the state of v1beta1 with that of v1 in it, and the problems of both. It
-// sends no request.
+// Status returns the state of metrics.k8s.io/v1beta1, with those of the other APIServices in
+// it. The problems of all are at the top level. It sends no request.
 func (r *Registration) Status() RegistrationStatus {
-	s, v1 := r.v1beta1.status(), r.v1.status()
-	s.Problems, v1.Problems, s.V1 = append(s.Problems, v1.Problems...), nil, &v1
-	if s.Service != "" && v1.Service != "" && s.Ours != v1.Ours {
-		s.Problems = append(s.Problems, fmt.Sprintf("APIService %s names %s, but %s names %s. Name the same Service in both.",
-			apiServiceV1beta1, s.Service, apiServiceV1, v1.Service))
+	s, v1, problems := groupStatus(r.v1beta1, r.v1)
+	s.V1 = v1
+	s.Problems = problems
+	if r.cfg.Custom {
+		s.CustomV1beta1, s.CustomV1beta2, problems = groupStatus(r.customV1beta1, r.customV1beta2)
+		s.Problems = append(s.Problems, problems...)
 	}
-	return s
+	return *s
+}
+
+// groupStatus returns the states of two versions of one group, and their problems separately.
+func groupStatus(older, newer *apiService) (ofOlder, ofNewer *RegistrationStatus, problems []string) {
+	a := older.status()
+	b := newer.status()
+	problems = slices.Concat(a.Problems, b.Problems)
+	a.Problems = nil
+	b.Problems = nil
+	bothRegistered := a.Service != "" && b.Service != ""
+	if bothRegistered && a.Ours != b.Ours {
+		problems = append(problems, fmt.Sprintf("APIService %s names %s, but %s names %s. Name the same Service in both.",
+			older.name, a.Service, newer.name, b.Service))
+	}
+	return &a, &b, problems
 }
 
 func (r *apiService) status() RegistrationStatus {
@@ -52,19 +70,19 @@ func (r *apiService) status() RegistrationStatus {
 	problem := func(format string, args ...any) { s.Problems = append(s.Problems, fmt.Sprintf(format, args...)) }
 	if failed != nil {
 		problem("Requests to the API server for APIService %s have failed since %s (%s: %v).%s",
-			r.name, failed.Since.UTC().Format(time.RFC3339), failed.Verb, failed.Err, failed.Hint(grant))
+			r.name, failed.Since.UTC().Format(time.RFC3339), failed.Verb, failed.Err, failed.Hint(r.group.grant()))
 	}
 	switch {
 	case r.watcher.Forbidden():
 		s.Summary = "This aggregator may not read APIService " + r.name + ". Update the manifests before you register it."
 		return s
 	case !listed:
-		s.Summary = "It is not known yet where the API server routes metrics.k8s.io."
+		s.Summary = "It is not known yet where the API server routes " + r.group.name + "."
 		return s
 	case o == nil:
-		s.Summary = "The API server does not serve this version of metrics.k8s.io: there is no APIService " + r.name + "."
+		s.Summary = "The API server does not serve this version of " + r.group.name + ": there is no APIService " + r.name + "."
 		if !r.optional {
-			s.Summary += " The component metrics-api has one."
+			s.Summary += " The component " + r.group.component + " has one."
 		}
 		return s
 	}
@@ -73,14 +91,14 @@ func (r *apiService) status() RegistrationStatus {
 	s.Trusted = s.Ours && bundle != "" && trusts(o, bundle)
 	switch {
 	case !s.Ours:
-		s.Summary = fmt.Sprintf("The API server routes metrics.k8s.io to %s, not to this fleet (%s).", s.Service, r.ours)
+		s.Summary = fmt.Sprintf("The API server routes %s to %s, not to this fleet (%s).", r.group.name, s.Service, r.ours)
 		if bundle != "" && string(o.Spec.CABundle) == bundle {
 			problem("APIService %s names %s, but has the CA of this fleet, with which nothing there can be verified. Remove spec.caBundle, or name %s again.", r.name, s.Service, r.ours)
 		}
 	case !s.Trusted:
-		s.Summary = "The API server routes metrics.k8s.io to this fleet, and cannot verify it yet."
+		s.Summary = "The API server routes " + r.group.name + " to this fleet, and cannot verify it yet."
 	default:
-		s.Summary = "The API server routes metrics.k8s.io to this fleet, and trusts its CA."
+		s.Summary = "The API server routes " + r.group.name + " to this fleet, and trusts its CA."
 		if s.Available != "True" {
 			problem("The API server gets no responses from %s for APIService %s: %s", r.ours, r.name, s.Available)
 		}

@@ -198,11 +198,12 @@ func rollcall(o *registration.APIService) {
 
 // registered has a registration run, until the test's bubble ends.
 func registered(t *testing.T, s *apiServices, k *Keeper, log *slog.Logger) *Registration {
-	return registeredIn(t, newNamespaces(t), bothVersions{s, &apiServices{t: t, name: apiServiceV1}}, k, log)
+	return registeredIn(t, newNamespaces(t), allVersions{v1beta1: s, v1: &apiServices{t: t, name: apiServiceV1}}, k, log)
 }
 
-func registeredIn(t *testing.T, n *namespaces, s APIServices, k *Keeper, log *slog.Logger) *Registration {
+func registeredIn(t *testing.T, n *namespaces, s allVersions, k *Keeper, log *slog.Logger) *Registration {
 	cfg := RegistrationConfig{APIServices: s, Namespaces: n, Namespace: "rollcall", Service: "rollcall-metrics-api"}
+	cfg.Custom = s.customV1beta1 != nil
 	r := NewRegistration(cfg, k, watcher.NewMetrics(prometheus.NewRegistry()), log)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -8,8 +8,8 @@
 //   - ConfigMap rollcall-trust: the CA certificates, which agents mount;
 //   - Secret rollcall-gossip: the gossip keys, which agents mount.
 //
-// A [Registration] also copies the CA certificates to each APIService of metrics.k8s.io that
-// points to the aggregators. A [Rotation] replaces the gossip key.
+// A [Registration] also copies the CA certificates to each APIService of metrics.k8s.io and
+// custom.metrics.k8s.io that points to the aggregators. A [Rotation] replaces the gossip key.
 //
 // Every aggregator runs a [Keeper], which creates missing keys and replaces CAs before they
 // expire. There is no leader: if two updates conflict, the loser reads the object again.

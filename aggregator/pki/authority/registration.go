@@ -22,7 +22,7 @@ type APIServices interface {
 	Delete(ctx context.Context, name string, opts meta.DeleteOptions) error
 }
 
-// A RegistrationConfig configures a [Registration]. All fields are required.
+// A RegistrationConfig configures a [Registration]. All fields but Custom are required.
 type RegistrationConfig struct {
 	// APIServices and Namespaces are clients of the API server. They must not have a
 	// timeout, which would end watches.
@@ -32,9 +32,11 @@ type RegistrationConfig struct {
 	// Namespace and Service name the Service through which the API server reaches the
 	// aggregators.
 	Namespace, Service string
+	// Custom adds the APIServices of custom.metrics.k8s.io to those of metrics.k8s.io.
+	Custom bool
 }
 
-// A Registration makes the API server trust the aggregators for metrics.k8s.io. It copies
+// A Registration makes the API server trust the aggregators for the metrics APIs. It copies
 // the CAs that its [Keeper] publishes to the APIService of each version, as long as that
 // APIService points to the aggregators' Service. It never creates an APIService, or changes
 // one that points to another Service.
@@ -45,33 +47,52 @@ type RegistrationConfig struct {
 // Every aggregator runs a Registration. One with outdated CAs does not revert the updates of
 // the others. It is safe for concurrent use.
 type Registration struct {
-	v1beta1, v1 *apiService
-	cfg         RegistrationConfig
-	namespace   *watcher.Watcher
+	v1beta1, v1                  *apiService
+	customV1beta1, customV1beta2 *apiService // nil without cfg.Custom
+
+	cfg       RegistrationConfig
+	namespace *watcher.Watcher
 }
 
 // NewRegistration returns a Registration for the CAs that keeper publishes. It sends no
 // request until [Registration.Run].
 func NewRegistration(cfg RegistrationConfig, keeper *Keeper, metrics *watcher.Metrics, log *slog.Logger) *Registration {
-	named := func(name string, optional bool) *apiService {
+	named := func(name string, group apiGroup, optional bool) *apiService {
 		return &apiService{
-			name: name, optional: optional, services: cfg.APIServices, ours: cfg.Namespace + "/" + cfg.Service, keeper: keeper, log: log,
+			name: name, group: group, optional: optional,
+			services: cfg.APIServices, ours: cfg.Namespace + "/" + cfg.Service, keeper: keeper, log: log,
 			watcher: watcher.New("apiservices", func() string { return "changes of APIService " + name + " are not noticed" }, log, metrics),
 			changes: flowcontrol.NewTokenBucketRateLimiter(float32(time.Second)/float32(changeEvery), changesAtOnce),
 			changed: make(chan struct{}, 1),
 		}
 	}
 	impact := func() string {
-		return "if this namespace is deleted, the APIServices of metrics.k8s.io have to be deleted by hand"
+		return "if this namespace is deleted, the aggregators' APIServices have to be deleted by hand"
 	}
-	return &Registration{named(apiServiceV1beta1, false), named(apiServiceV1, true), cfg, watcher.New("namespaces", impact, log, metrics)}
+	resource := apiGroup{name: "metrics.k8s.io", component: "metrics-api"}
+	r := &Registration{
+		v1beta1:   named(apiServiceV1beta1, resource, false),
+		v1:        named(apiServiceV1, resource, true),
+		cfg:       cfg,
+		namespace: watcher.New("namespaces", impact, log, metrics),
+	}
+	if cfg.Custom {
+		custom := apiGroup{name: "custom.metrics.k8s.io", component: "custom-metrics"}
+		r.customV1beta1 = named(apiServiceCustomV1beta1, custom, false)
+		r.customV1beta2 = named(apiServiceCustomV1beta2, custom, false)
+	}
+	return r
 }
 
 // Run watches the APIServices and updates them as needed, until ctx ends.
 func (r *Registration) Run(ctx context.Context) {
+	services := []*apiService{r.v1beta1, r.v1}
+	if r.cfg.Custom {
+		services = append(services, r.customV1beta1, r.customV1beta2)
+	}
 	var wg sync.WaitGroup
 	deleting := make(chan struct{}) // closed when the namespace's deletion starts, which is irreversible
-	for _, s := range []*apiService{r.v1beta1, r.v1} {
+	for _, s := range services {
 		wg.Go(func() {
 			watcher.RunOne(ctx, s.watcher, watcher.Source[*registration.APIServiceList]{Client: s.services, Optional: s.optional}, s.name, s.setObject)
 		})

@@ -16,33 +16,48 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
-// bothVersions passes each request to the APIService that it names.
-type bothVersions struct{ v1beta1, v1 *apiServices }
+// allVersions passes each request to the APIService that it names. Those of custom metrics
+// are nil if they must not be requested.
+type allVersions struct{ v1beta1, v1, customV1beta1, customV1beta2 *apiServices }
 
-func newBothVersions(t *testing.T) bothVersions {
-	return bothVersions{&apiServices{t: t, name: apiServiceV1beta1}, &apiServices{t: t, name: apiServiceV1}}
+// newBothVersions returns the versions of metrics.k8s.io.
+func newBothVersions(t *testing.T) allVersions {
+	return allVersions{v1beta1: &apiServices{t: t, name: apiServiceV1beta1}, v1: &apiServices{t: t, name: apiServiceV1}}
 }
 
-func (b bothVersions) of(nameOrSelector string) *apiServices {
-	if strings.HasSuffix(nameOrSelector, apiServiceV1) {
+// newBothGroups returns the versions of metrics.k8s.io and custom.metrics.k8s.io.
+func newBothGroups(t *testing.T) allVersions {
+	s := newBothVersions(t)
+	s.customV1beta1 = &apiServices{t: t, name: apiServiceCustomV1beta1}
+	s.customV1beta2 = &apiServices{t: t, name: apiServiceCustomV1beta2}
+	return s
+}
+
+func (b allVersions) of(nameOrSelector string) *apiServices {
+	switch strings.TrimPrefix(nameOrSelector, "metadata.name=") {
+	case apiServiceV1:
 		return b.v1
+	case apiServiceCustomV1beta1:
+		return b.customV1beta1
+	case apiServiceCustomV1beta2:
+		return b.customV1beta2
 	}
 	return b.v1beta1
 }
 
-func (b bothVersions) List(ctx context.Context, opts meta.ListOptions) (*registration.APIServiceList, error) {
+func (b allVersions) List(ctx context.Context, opts meta.ListOptions) (*registration.APIServiceList, error) {
 	return b.of(opts.FieldSelector).List(ctx, opts)
 }
 
-func (b bothVersions) Watch(ctx context.Context, opts meta.ListOptions) (watch.Interface, error) {
+func (b allVersions) Watch(ctx context.Context, opts meta.ListOptions) (watch.Interface, error) {
 	return b.of(opts.FieldSelector).Watch(ctx, opts)
 }
 
-func (b bothVersions) Update(ctx context.Context, o *registration.APIService, opts meta.UpdateOptions) (*registration.APIService, error) {
+func (b allVersions) Update(ctx context.Context, o *registration.APIService, opts meta.UpdateOptions) (*registration.APIService, error) {
 	return b.of(o.Name).Update(ctx, o, opts)
 }
 
-func (b bothVersions) Delete(ctx context.Context, name string, opts meta.DeleteOptions) error {
+func (b allVersions) Delete(ctx context.Context, name string, opts meta.DeleteOptions) error {
 	return b.of(name).Delete(ctx, name, opts)
 }
 
@@ -98,5 +113,62 @@ func TestRegistrationWithReleasedRBAC(t *testing.T) {
 		s.v1.change(rollcall)
 		time.Sleep(watcher.PermissionEvery)
 		checkTrusted(t, s.v1, objects.bundle())
+	})
+}
+
+func prometheusAdapter(o *registration.APIService) {
+	o.Spec.Service = &registration.ServiceReference{Namespace: "monitoring", Name: "prometheus-adapter"}
+	o.Spec.InsecureSkipTLSVerify = true
+}
+
+func availableRollcall(o *registration.APIService) {
+	rollcall(o)
+	o.Status.Conditions = []registration.APIServiceCondition{{Type: registration.Available, Status: registration.ConditionTrue}}
+}
+
+// The two groups may name different Services, but the versions of one group should not.
+func TestRegistrationOfCustomMetrics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		objects := newStore()
+		s := newBothGroups(t)
+		r := registeredIn(t, newNamespaces(t), s, looked(t, objects, "aggregator-1"), slog.New(slog.DiscardHandler))
+		check := func(got, want string) {
+			t.Helper()
+			if !strings.Contains(got, want) {
+				t.Errorf("got %q, want %q in it", got, want)
+			}
+		}
+		check(r.Status().CustomV1beta2.Summary, "of custom.metrics.k8s.io: there is no APIService v1beta2.custom.metrics.k8s.io. The component custom-metrics")
+
+		s.v1beta1.change(metricsServer)
+		s.customV1beta1.change(prometheusAdapter)
+		s.customV1beta2.change(availableRollcall)
+		checkTrusted(t, s.customV1beta2, objects.bundle())
+		got := r.Status()
+		check(got.Summary, "routes metrics.k8s.io to kube-system/metrics-server")
+		check(got.CustomV1beta1.Summary, "routes custom.metrics.k8s.io to monitoring/prometheus-adapter")
+		check(got.CustomV1beta2.Summary, "routes custom.metrics.k8s.io to this fleet, and trusts")
+		check(strings.Join(got.Problems, ""), "v1beta1.custom.metrics.k8s.io names monitoring/prometheus-adapter, but v1beta2")
+		if s.v1beta1.count()+s.customV1beta1.count() != 0 {
+			t.Error("another provider's APIService was updated")
+		}
+
+		s.customV1beta1.change(availableRollcall)
+		checkTrusted(t, s.customV1beta1, objects.bundle())
+		if problems := r.Status().Problems; len(problems) > 0 {
+			t.Errorf("problems beside metrics-server: %q", problems)
+		}
+	})
+}
+
+func TestRegistrationOfCustomMetricsWithoutRights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newBothGroups(t)
+		s.customV1beta2.denied = true
+		r := registeredIn(t, newNamespaces(t), s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
+		problems := r.Status().Problems
+		if len(problems) != 1 || !strings.Contains(problems[0], "the component custom-metrics") {
+			t.Errorf("problems %q, want one that names the component", problems)
+		}
 	})
 }

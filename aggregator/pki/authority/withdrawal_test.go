@@ -116,3 +116,22 @@ func TestWithdrawal(t *testing.T) {
 		})
 	}
 }
+
+func TestWithdrawalOfCustomMetrics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newBothGroups(t)
+		s.customV1beta1.change(prometheusAdapter)
+		s.customV1beta2.change(rollcall)
+		n := newNamespaces(t)
+		registeredIn(t, n, s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
+		n.delete()
+		time.Sleep(withdrawAfter + withdrawEvery)
+		synctest.Wait()
+		if s.customV1beta1.spec().Service == nil {
+			t.Error("the adapter's APIService was deleted")
+		}
+		if left := s.customV1beta2.spec().Service; left != nil {
+			t.Errorf("v1beta2 still names %v", left)
+		}
+	})
+}

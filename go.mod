@@ -51,6 +51,7 @@ require (
 	k8s.io/metrics v0.36.8
 	k8s.io/streaming v0.36.8
 	k8s.io/utils v0.0.0-20260210185600-b8788abfbbc2
+	sigs.k8s.io/custom-metrics-apiserver v1.36.0
 	sigs.k8s.io/yaml v1.6.0
 )
 

@@ -17,7 +17,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -106,6 +108,9 @@ type Authority interface {
 type Backend struct {
 	// Snapshot holds the newest values of all nodes.
 	Snapshot *snapshot.Snapshot
+	// Evaluator may read all namespaces. Router is nil if scraping is off.
+	Evaluator *promql.Evaluator
+	Router    *routing.Router
 	// Routes require a [query.Caller] in each request's context, and return only the data that
 	// this caller may see. Public routes return no data of the cluster, and need no caller.
 	Routes, Public *http.ServeMux

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/apiserver/pkg/registry/rest"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
@@ -37,8 +38,10 @@ type aggregator struct {
 	fanout *fanout.Fanout
 	// storage serves metrics.k8s.io, without k8s.io/apiserver.
 	storage map[string]rest.Storage
-	close   func()
-	killed  *atomic.Bool
+	// custom does the same for custom.metrics.k8s.io, if the fleet scrapes.
+	custom *custommetrics.Provider
+	close  func()
+	killed *atomic.Bool
 }
 
 // addAggregator starts an aggregator that watches api.

@@ -9,6 +9,7 @@ import (
 	core "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
@@ -61,6 +62,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 
 	services := func(ctx context.Context, b app.Backend) (app.Services, error) {
 		a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: &f.expected, Pods: running, Joined: b.InFleet}, env.Registry)
+		a.custom = custommetrics.New(custommetrics.Config{Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Pods: running})
 		b.Ready.Add("pods", running.Synced)
 		listener, err := b.Listen(ctx, "handover", c.handoverAt.String())
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"k8s.io/apiserver/pkg/util/compatibility"
 	"k8s.io/client-go/kubernetes"
 	clientrest "k8s.io/client-go/rest"
+	"sigs.k8s.io/custom-metrics-apiserver/pkg/provider"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -52,6 +53,8 @@ type Config struct {
 	Watches *watcher.Metrics
 	// API is the Kubernetes API group to serve. It may be nil.
 	API API
+	// Custom provides custom.metrics.k8s.io. It may be nil.
+	Custom provider.CustomMetricsProvider
 	// History is Rollcall's own routes. It may be nil.
 	History *History
 	// Audit selects the requests to log. If it is nil, none are logged.
@@ -151,7 +154,7 @@ func (s *Server) build(cas *trusted) (*server.GenericAPIServer, error) {
 	s.cfg.Audit.apply(cfg)
 	chain := cfg.BuildHandlerChainFunc
 	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler { return obs.GuardHandler(chain(h, c), s.log) }
-	api, err := cfg.Complete(nil).New("rollcall", server.NewEmptyDelegate())
+	api, err := newWithCustom(cfg, s.cfg.Custom)
 	if err != nil || len(groups) == 0 {
 		return api, err
 	}

@@ -96,7 +96,7 @@ type cluster struct {
 	client         kubernetes.Interface
 	changes        chan *core.ConfigMap // for the watch
 	away           atomic.Bool
-	grants         map[string][]string // "nodes/" or "pods/NAMESPACE", by user
+	grants         map[string][]string // "nodes/", "pods/NAMESPACE" or "METRIC/NAMESPACE", by user
 	reviews        atomic.Int32        // of what somebody may do
 }
 
@@ -147,6 +147,9 @@ func (c *cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.reviews.Add(1)
 		review.Status.Allowed = of != nil && of.Group == "metrics.k8s.io" && of.Verb == "list" &&
 			(review.Spec.User == "autoscaler" || slices.Contains(c.grants[review.Spec.User], of.Resource+"/"+of.Namespace))
+		if of != nil && of.Group == "custom.metrics.k8s.io" {
+			review.Status.Allowed = review.Spec.User == "autoscaler" || slices.Contains(c.grants[review.Spec.User], of.Subresource+"/"+of.Namespace)
+		}
 		answer(w, http.StatusCreated, &review)
 	default:
 		http.NotFound(w, r)

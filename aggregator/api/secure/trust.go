@@ -11,6 +11,7 @@ import (
 	"k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/kubernetes"
 	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
+	custom "k8s.io/metrics/pkg/apis/custom_metrics"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -60,16 +61,21 @@ func semantic(h http.Handler) http.Handler {
 	})
 }
 
-// everywhere reviews a list in all namespaces before it reviews a list in one. One review then
-// covers all HorizontalPodAutoscalers, although each has its own selector.
+// everywhere reviews a list or a custom metric in all namespaces before it reviews it in one. One review then
+// covers all HorizontalPodAutoscalers, although each has its own selector or metric.
 type everywhere struct{ authorizer.Authorizer }
 
 // Authorize implements [authorizer.Authorizer].
 func (e everywhere) Authorize(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-	if a.GetVerb() == "list" && a.GetNamespace() != "" {
-		decision, reason, err := e.Authorizer.Authorize(ctx, authorizer.AttributesRecord{
+	isCustom := a.GetAPIGroup() == custom.GroupName
+	if (a.GetVerb() == "list" || isCustom) && a.GetNamespace() != "" {
+		wider := authorizer.AttributesRecord{
 			User: a.GetUser(), Verb: a.GetVerb(), APIGroup: a.GetAPIGroup(), APIVersion: a.GetAPIVersion(), Resource: a.GetResource(), ResourceRequest: true,
-		})
+		}
+		if isCustom { // Each metric is a subresource.
+			wider.Resource = "*"
+		}
+		decision, reason, err := e.Authorizer.Authorize(ctx, wider)
 		if decision == authorizer.DecisionAllow || err != nil {
 			return decision, reason, err
 		}

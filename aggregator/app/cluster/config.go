@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // A Config holds the flags that concern Kubernetes. It implements [app.Cluster].
@@ -27,6 +30,10 @@ type Config struct {
 	// watchPods and authenticate are implied by resourceMetrics.
 	watchPods, authenticate, resourceMetrics bool
 	recordStates                             bool
+
+	// customMetrics implies resourceMetrics.
+	customMetrics bool
+	customWindow  time.Duration
 
 	// The settings of the authenticated port.
 	listen, service, auditPolicy       string
@@ -45,6 +52,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.recordStates, "record-states", true, "while Pods are watched, record the history of pods, nodes, workloads and Warning events; if false, only the last minutes of pods and nodes are kept")
 	fs.BoolVar(&c.authenticate, "authenticated-api", false, "serve /api/v1, PromQL and the page at --resource-listen, where the cluster authenticates and authorizes callers")
 	fs.BoolVar(&c.resourceMetrics, "resource-metrics", false, "serve metrics.k8s.io, for kubectl top and autoscalers; implies --watch-pods and --authenticated-api; needs --expected-nodes=kubernetes")
+	fs.BoolVar(&c.customMetrics, "custom-metrics", false, "serve custom.metrics.k8s.io, for autoscalers; implies --resource-metrics; needs --scrape")
+	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io; it should hold four scrapes")
 	fs.StringVar(&c.listen, "resource-listen", ":8443", "address of the authenticated port (TLS), which also serves metrics.k8s.io")
 	fs.StringVar(&c.service, "resource-service", "rollcall-metrics-api", "name of the Service in front of --resource-listen")
 	fs.StringVar(&c.auditPolicy, "audit-policy-file", "", "audit policy (audit.k8s.io/v1) for the authenticated port; events go to stdout; off if empty")
@@ -63,7 +72,20 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 // Validate implements [app.Cluster].
 func (c *Config) Validate(a *app.Config) error {
 	a.StatesOff = !c.recordStates
-	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.agentless.validate())
+	c.resourceMetrics = c.resourceMetrics || c.customMetrics
+	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.agentless.validate())
+}
+
+func (c *Config) validateCustom(a *app.Config) error {
+	switch {
+	case !c.customMetrics:
+		return nil
+	case !a.Scrape.Enabled:
+		return errors.New("--custom-metrics needs --scrape")
+	case c.customWindow < custommetrics.MinWindow || c.customWindow > custommetrics.MaxWindow:
+		return fmt.Errorf("--custom-metrics-window %v is not between %v and %v", c.customWindow, custommetrics.MinWindow, custommetrics.MaxWindow)
+	}
+	return nil
 }
 
 func (c *Config) validateAuthority(a *app.Config) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/secure"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
@@ -22,7 +23,7 @@ import (
 // namespacesTimeout is how long a request waits for nodes that have not reported their pods yet.
 const namespacesTimeout = time.Second
 
-// addAuthenticatedPort adds the server of --resource-listen to s, with metrics.k8s.io if that is on.
+// addAuthenticatedPort adds the server of --resource-listen to s, with the APIs of Kubernetes that are on.
 func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s *app.Services) (err error) {
 	flags, env := c.flags, c.env
 	cfg := secure.Config{Name: "authenticated API", Identity: env.Identity, Client: c.kube, Watches: c.watches}
@@ -55,9 +56,16 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 		if c.keeper != nil {
 			registration = authority.NewRegistration(authority.RegistrationConfig{
 				APIServices: c.kube.services.APIServices(), Namespaces: c.kube.CoreV1().Namespaces(), Namespace: flags.namespace, Service: flags.service,
+				Custom: flags.customMetrics,
 			}, c.keeper, c.watches, env.Log)
 			s.Work = append(s.Work, registration.Run)
 		}
+	}
+
+	if flags.customMetrics {
+		cfg.Custom = custommetrics.New(custommetrics.Config{
+			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Pods: c.pods,
+		})
 	}
 
 	server := secure.New(cfg, env.Log)

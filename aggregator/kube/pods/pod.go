@@ -29,6 +29,8 @@ type Pod struct {
 	Idle string
 	// Ended is the last time a container terminated, in Unix seconds, or 0 if none has.
 	Ended uint32
+	// Ready is set if Services send it requests: its condition Ready is true, and it is not being deleted.
+	Ready bool
 
 	// running is false for a pod that is pending or finished. Only its names and its node are set.
 	running bool
@@ -44,6 +46,13 @@ func (p *Pod) HasEnded(start int64) bool { return p.Ended != 0 && start <= int64
 // Kubernetes' pkg/kubelet).
 func uidOf(p *corev1.Pod) string {
 	return cmp.Or(p.Annotations[corev1.MirrorPodAnnotationKey], string(p.UID))
+}
+
+// isReady computes Pod.Ready.
+func isReady(p *corev1.Pod) bool {
+	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
 }
 
 // runningIn computes Pod.Containers. It includes sidecars but no other init containers.

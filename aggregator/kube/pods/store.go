@@ -114,6 +114,7 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 		return &kept
 	}
 	kept.running, kept.UID, kept.Labels, kept.Ended = true, uidOf(p), s.interner.labels(p.Labels), endedIn(p)
+	kept.Ready = isReady(p)
 	kept.Containers = s.interner.shared(runningIn(p))
 	if kept.Containers == "" {
 		kept.Idle = s.interner.shared(idleIn(p))

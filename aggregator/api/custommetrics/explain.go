@@ -1,0 +1,115 @@
+package custommetrics
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	prommodel "github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// maxSuggestions limits the names that an error suggests.
+const maxSuggestions = 3
+
+// explain returns why a reading has no value.
+func (r *request) explain(ctx context.Context, found *reading) error {
+	if g := r.firstGap(found); g != nil {
+		return query.Errorf(query.Incomplete, "%s is unknown, because %s", r.metric.Name, g.why)
+	}
+	for _, name := range r.completeObjects(found) {
+		if sum, ok := found.sums[name]; ok {
+			return query.Errorf(query.NotFound, "%s is %v for the %s %s, which an autoscaler cannot use", r.metric.Name, sum, r.label, name)
+		}
+	}
+	var causes []string
+	if r.selected != nil && catalog.MayBeScraped(found.matchers()) {
+		all, err := r.readTargets(ctx, r.objects)
+		if err != nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(t target) bool { return !r.isSelected(t.pod) })
+		if down := failing(all, false); len(down) > 0 {
+			causes = append(causes, r.gapOfTarget(down[0]).why)
+		}
+		if len(all) == 0 {
+			const noTarget = "the pod %s has no target that was scraped in the last %v: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape"
+			causes = append(causes, fmt.Sprintf(noTarget, r.selected[0].Name, prommodel.Duration(r.Window)))
+		}
+	}
+	if len(r.knownMeanings()) == 0 {
+		causes = append(causes, r.describeUnknown())
+	}
+	if len(causes) == 0 {
+		causes = append(causes, r.describeUnmatched(found.meaning))
+	}
+	return query.Errorf(query.NotFound, "%s", strings.Join(causes, "; "))
+}
+
+func (r *request) isSelected(name string) bool {
+	_, found := slices.BinarySearchFunc(r.selected, name, func(pod *pods.Pod, name string) int { return strings.Compare(pod.Name, name) })
+	return found
+}
+
+// firstGap returns a gap that concerns any of the objects, or nil.
+func (r *request) firstGap(found *reading) *gap {
+	if r.selected == nil && len(found.gaps) > 0 {
+		return &found.gaps[0]
+	}
+	for _, pod := range r.selected {
+		if g := found.gapOf(pod); g != nil {
+			return g
+		}
+	}
+	return nil
+}
+
+// describeUnknown describes a metric that does not exist.
+func (r *request) describeUnknown() string {
+	text := fmt.Sprintf("no target or recording rule in the namespace %s has the metric %q", r.namespace, r.metric.Name)
+	names := namesIn(r.rules, r.Evaluator.Scraped(), func(namespace string) bool { return namespace == r.namespace })
+	if similar := nearest(nameOf(strings.TrimSuffix(r.metric.Name, "_per_second")), names); len(similar) > 0 {
+		text += fmt.Sprintf("; did you mean %s?", strings.Join(similar, " or "))
+	}
+	return text
+}
+
+// describeUnmatched describes a metric that exists, but not with the requested labels.
+func (r *request) describeUnmatched(m meaning) string {
+	ms := r.matchersFor(m).Without(model.NameLabel)
+	if r.selected != nil { // One pod is enough of an example.
+		ms = r.series.With(oneOf(model.NamespaceLabel, r.namespace), oneOf(r.label, r.selected[0].Name))
+	}
+	text := "there is no series " + m.metric + selectorOf(ms)
+	if m.isRate {
+		text += fmt.Sprintf(" with two samples in the last %v", prommodel.Duration(r.Window))
+	}
+	return text
+}
+
+// nearest returns the names that are most like a wanted one, best first. It modifies names.
+func nearest(wanted string, names []string) []string {
+	names = slices.DeleteFunc(names, func(name string) bool { return likeness(wanted, name) < 0.5 })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(likeness(wanted, b), likeness(wanted, a)) })
+	return names[:min(len(names), maxSuggestions)]
+}
+
+// likeness returns the share of two names that lies in their common prefix and suffix. Unlike an edit distance, it takes
+// linear time.
+func likeness(a, b string) float64 {
+	shorter := min(len(a), len(b))
+	var prefix, suffix int
+	for prefix < shorter && a[prefix] == b[prefix] {
+		prefix++
+	}
+	for prefix+suffix < shorter && a[len(a)-1-suffix] == b[len(b)-1-suffix] {
+		suffix++
+	}
+	return float64(2*(prefix+suffix)) / float64(len(a)+len(b))
+}

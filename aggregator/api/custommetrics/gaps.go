@@ -1,0 +1,57 @@
+package custommetrics
+
+import (
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// A gap is a reason why some sums may be too low or outdated.
+type gap struct {
+	// pod is set if only the targets of that pod in the request's namespace are concerned. Otherwise node is, if only one is.
+	pod, node string
+	// why is for the namespace's users, so it names no node and nothing in another namespace.
+	why string
+}
+
+// gapOf returns the first gap that may concern a pod, or nil.
+func (found *reading) gapOf(pod *pods.Pod) *gap {
+	for _, g := range found.gaps {
+		isOnNode := g.pod == "" && (g.node == "" || g.node == pod.Node)
+		if !found.isLocal || isOnNode || g.pod == pod.Name {
+			return &g
+		}
+	}
+	return nil
+}
+
+// gapsIn returns what would fail a strict query.
+func (r *request) gapsIn(result *promql.Result) (all []gap) {
+	c := &result.Coverage
+	for _, a := range c.Uncollected {
+		switch {
+		case a.Slight:
+		case a.Target.Pod != "" && a.Target.Namespace == r.namespace:
+			all = append(all, gap{pod: a.Target.Pod, why: fmt.Sprintf("scrapes of the pod %s are missing: %s", a.Target.Pod, a.Reason())})
+		default:
+			all = append(all, gap{node: a.Node, why: "samples are missing: " + a.Reason()})
+		}
+	}
+	for _, m := range c.Lacking() {
+		all = append(all, gap{node: m.Node, why: fmt.Sprintf("the samples of a node are missing (%s)", m.Outcome)})
+	}
+	for _, a := range c.Lost {
+		if a.Why == coverage.WrongClock {
+			all = append(all, gap{node: a.Node, why: "the clock of a node was wrong"})
+		}
+	}
+	for _, a := range c.Unwatched {
+		all = append(all, gap{node: a.Node, why: "the states of objects are unknown: " + a.Reason()})
+	}
+	for rule := range result.FailedRules {
+		all = append(all, gap{why: fmt.Sprintf("the recording rule %s fails", rule.Name)})
+	}
+	return all
+}

@@ -1,0 +1,109 @@
+package custommetrics
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	prommodel "github.com/prometheus/common/model"
+	engine "github.com/prometheus/prometheus/promql"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	custom "k8s.io/metrics/pkg/apis/custom_metrics"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// maxValue is the largest value whose thousandths an autoscaler can hold.
+const maxValue = 9e15
+
+// A reading has the sums of one meaning of the metric.
+type reading struct {
+	meaning
+	// sums is indexed by the name of the object.
+	sums map[string]float64
+	gaps []gap
+	// isLocal is set if the series of each pod come from its own targets, or from its node.
+	isLocal bool
+}
+
+// read returns the reading of the first meaning that has series or gaps, or else that of the first.
+func (r *request) read(ctx context.Context) (first *reading, _ error) {
+	meanings := r.knownMeanings()
+	if len(meanings) == 0 { // The catalog lags behind the targets, and may be full.
+		meanings = meaningsOf(r.metric.Name)
+	}
+	for _, m := range meanings {
+		found, err := r.sum(ctx, m)
+		if err != nil {
+			return nil, err
+		}
+		if len(found.sums)+len(found.gaps) > 0 {
+			return found, r.checkSources(ctx, found)
+		}
+		first = cmp.Or(first, found)
+	}
+	return first, r.checkSources(ctx, first)
+}
+
+// matchersFor returns those of all series that are summed.
+func (r *request) matchersFor(m meaning) model.Matchers {
+	return slices.Concat(m.matchers(), r.objects, r.series)
+}
+
+func (r *request) sum(ctx context.Context, m meaning) (*reading, error) {
+	operand := selectorOf(r.matchersFor(m))
+	if m.isRate {
+		operand = fmt.Sprintf("rate(%s[%v])", operand, prommodel.Duration(r.Window))
+	}
+	result, err := r.evaluate(query.Within(ctx, r.namespace), fmt.Sprintf("sum by (%q) (%s)", r.label, operand))
+	if err != nil {
+		return nil, err
+	}
+	defer result.Close()
+	found := &reading{meaning: m, sums: map[string]float64{}, gaps: r.gapsIn(result)}
+	for _, sample := range result.Value.(engine.Vector) {
+		found.sums[sample.Metric.Get(r.label)] = sample.F
+	}
+	return found, nil
+}
+
+func (r *request) evaluate(ctx context.Context, text string) (*promql.Result, error) {
+	return r.Evaluator.Instant(ctx, text, r.time, promql.Options{MinShare: promql.AnyShare, Recordings: r.rules})
+}
+
+// completeObjects returns the sorted names of the objects that no gap concerns.
+func (r *request) completeObjects(found *reading) (names []string) {
+	if r.selected == nil && len(found.gaps) == 0 {
+		return slices.Sorted(maps.Keys(found.sums))
+	}
+	for _, pod := range r.selected {
+		if found.gapOf(pod) == nil {
+			names = append(names, pod.Name)
+		}
+	}
+	return names
+}
+
+// valuesOf returns the sums that an autoscaler can rely on.
+func (r *request) valuesOf(found *reading) (values []custom.MetricValue) {
+	for _, name := range r.completeObjects(found) {
+		sum, ok := found.sums[name]
+		if !ok || math.IsNaN(sum) || math.Abs(sum) > maxValue {
+			continue
+		}
+		value := custom.MetricValue{DescribedObject: r.referenceTo(name), Metric: r.metric, Timestamp: metav1.NewTime(r.time)}
+		value.Value = *resource.NewMilliQuantity(int64(math.Round(sum*1000)), resource.DecimalSI)
+		if found.isRate {
+			value.WindowSeconds = new(int64(r.Window / time.Second))
+		}
+		values = append(values, value)
+	}
+	return values
+}

@@ -1,0 +1,38 @@
+package custommetrics
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestBusyNamespaceDelaysNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var all turns
+		var ends []func()
+		admits := func(namespace string) bool {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			end, err := all.await(ctx, namespace)
+			if err == nil {
+				ends = append(ends, end)
+			}
+			return err == nil
+		}
+		for i := range maxTurns + 1 {
+			if got := admits("shop"); got != (i < maxTurns) {
+				t.Errorf("request %d is admitted: %v", i, got)
+			}
+		}
+		if !admits("bank") {
+			t.Error("another namespace waits")
+		}
+		for _, end := range ends {
+			end()
+		}
+		if len(all.queues) > 0 {
+			t.Errorf("%d queues are left", len(all.queues))
+		}
+	})
+}

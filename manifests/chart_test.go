@@ -119,6 +119,15 @@ var switches = map[string]string{
 	"alerts":               "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules}",
 
 	"alerts-prometheus-rules": "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules, prometheusRules: true}",
+	"custom-metrics":          "customMetrics: {enabled: true, apiService: {takeOver: true}}",
+}
+
+// withPrerequisites returns a component, after those that must be listed before it.
+func withPrerequisites(component string) string {
+	if component == "custom-metrics" {
+		return "metrics-api-standby scrape " + component
+	}
+	return component
 }
 
 // TestChartIsBase_Slow holds the two ways to install together: whoever changes one of them has
@@ -135,7 +144,7 @@ func TestChartIsBase_Slow(t *testing.T) {
 	}
 	for component, values := range switches {
 		t.Run(cmp.Or(component, "base"), func(t *testing.T) {
-			want := parse(t, kustomize(t, component))
+			want := parse(t, kustomize(t, withPrerequisites(component)))
 			// helm install --create-namespace makes the namespace, not the chart.
 			got := rendered(t, "createNamespace: true\n"+values)
 			for _, key := range slices.Sorted(maps.Keys(want)) {
@@ -189,7 +198,7 @@ agent:
 persistence: {type: hostPath, hostPath: /data/rollcall}
 copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
 sources: {proc: false, host: true, kubeletMetrics: true, maxDisk: 64Mi}
-scrape: {enabled: true, interval: 1m, annotations: false, controlPlane: false, maxSeries: 70000, maxNamespaceSeries: 5000}
+scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 70000, maxNamespaceSeries: 5000}
 agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
@@ -213,6 +222,7 @@ aggregator:
   serviceAccount: {annotations: {g: h}}
   service: {annotations: {i: j}}
 metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
+customMetrics: {enabled: true, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
 httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
@@ -248,6 +258,7 @@ var alone = map[string]string{
 	"aggregator.hostNetwork":    "aggregator: {hostNetwork: true}",
 	"openShift":                 "openShift: true",
 	"alerts.enabled":            "alerts: {enabled: true}",
+	"scrape.enabled":            "scrape: {enabled: true}",
 	"states.enabled":            "states: {enabled: false}",
 	"aggregator.requestTimeout": "aggregator: {requestTimeout: 55s}",
 	"aggregator.gcPercent":      "aggregator: {gcPercent: 100}",
@@ -255,6 +266,8 @@ var alone = map[string]string{
 	"scrape.diskPerDay": "",
 	// TestTakeOver_Slow has its effect.
 	"metricsApi.apiService.create": "",
+	// TestCustomMetricsTakeOver_Slow has its effect.
+	"customMetrics.apiService.create": "",
 }
 
 // required are the values without which the chart rejects everything.

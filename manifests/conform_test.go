@@ -100,7 +100,7 @@ func TestConform_Slow(t *testing.T) {
 	}
 	values := maps.Clone(switches)
 	values["everything"] = everything
-	values["guard"] = "metricsApi: {enabled: true}"
+	values["guard"] = "{metricsApi: {enabled: true}, customMetrics: {enabled: true}}"
 	var files []string
 	for name, values := range values {
 		out, err := helm(t, values)
@@ -115,7 +115,7 @@ func TestConform_Slow(t *testing.T) {
 	}
 	files = append(files, save("chart-hooks", hooks))
 	for component := range switches {
-		files = append(files, save("kustomize-"+component, kustomize(t, component)))
+		files = append(files, save("kustomize-"+component, kustomize(t, withPrerequisites(component))))
 	}
 	if err := conform(t, files...); err != nil {
 		t.Error(err)

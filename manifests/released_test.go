@@ -112,13 +112,15 @@ func testReleasedDefaults(t *testing.T, c releasedChart) {
 		"", "copies: {count: 0}", "copies: {holders: pool=system}", "states: {enabled: false}", "sources: {kubeletMetrics: true}", "metricsApi: {enabled: true}",
 		"retention: 14d", "{retention: 14d, copies: {maxDisk: 1Gi}, sources: {maxDisk: 1Gi}, persistence: {sizeLimit: 1Gi}}",
 		"scrape: {enabled: true}", "{scrape: {enabled: true}, retention: 14d, agent: {resources: {limits: {memory: 1Gi}}}}",
+		"customMetrics: {enabled: true}", "customMetrics: {enabled: true, apiService: {takeOver: true}}",
+		"customMetrics: {enabled: true, apiService: {create: false}}",
 	} {
 		out, err := render(t, chart, values)
 		if err != nil {
 			t.Fatal(err)
 		}
 		got, want := parse(t, out), rendered(t, values)
-		for _, key := range []string{agents, aggregators, statesRole, guard, apiService} {
+		for _, key := range []string{agents, aggregators, statesRole, guard, apiService, customGuard, customV1beta1, customV1beta2} {
 			if !reflect.DeepEqual(got[key], want[key]) {
 				t.Errorf("%q: %s is\n%s\nwant\n%s", values, key, text(t, got[key]), text(t, want[key]))
 			}

@@ -296,6 +296,25 @@ metricsApi: &metricsApi
     # Annotations of the Service rollcall-metrics-api.
     annotations: {}
 
+# custom.metrics.k8s.io, for autoscaling on the metrics of applications, in place of
+# prometheus-adapter. See docs/autoscaling.md.
+customMetrics: &customMetrics
+  # Serve custom.metrics.k8s.io. This turns on scraping and opens metricsApi.port. It does not
+  # register metrics.k8s.io.
+  enabled: false
+  # The period over which the rate of a counter is computed, from 30s to 10m. Keep it at least twice
+  # the scrape interval.
+  window: 2m
+  apiService:
+    # Register the APIServices of v1beta2 and v1beta1. With false, aggregators serve the API, but the
+    # API server keeps using its current provider.
+    create: true
+    # Apply the APIServices even if they name another Service, such as that of prometheus-adapter.
+    # With helm template, false registers only v1beta1, and protects it only if the guard is applied first.
+    takeOver: false
+    # Annotations of the APIServices.
+    annotations: {}
+
 # An Ingress for the page and the API, which require a Kubernetes token. See docs/ingress.md.
 ingress: &ingress
   # Create the Ingress. It needs metricsApi.enabled.
@@ -438,6 +457,7 @@ defaults:
   kubelet: *kubelet
   aggregator: *aggregator
   metricsApi: *metricsApi
+  customMetrics: *customMetrics
   ingress: *ingress
   httpRoute: *httpRoute
   dashboard: *dashboard

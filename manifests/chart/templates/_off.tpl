@@ -4,6 +4,8 @@
 {{- $off := list }}
 {{- if not $v.metricsApi.enabled }}
   {{- $off = append $off (list "kubectl top and autoscalers" "metricsApi.enabled=true (if you have no metrics-server)") }}
+{{- end }}
+{{- if not (include "rollcall.authenticatedPort" .) }}
   {{- $off = append $off (list "authenticated access for teams" "metricsApi.enabled=true,metricsApi.apiService.create=false") }}
 {{- end }}
 {{- if not $v.alerts.enabled }}
@@ -31,6 +33,9 @@
 {{- if not $v.scrape.enabled }}
   {{- $off = append $off (list "metrics of applications" "scrape.enabled=true") }}
 {{- end }}
+{{- if not $v.customMetrics.enabled }}
+  {{- $off = append $off (list "autoscaling on custom metrics" "customMetrics.enabled=true (if you have no prometheus-adapter)") }}
+{{- end }}
 {{- if le (include "rollcall.retentionHours" . | int) 24 }}
   {{- $off = append $off (list "more than a day of history" "retention=14d") }}
 {{- end }}
@@ -41,7 +46,7 @@
   {{- $off = append $off (list "dashboards for Grafana" "grafana.enabled=true") }}
 {{- end }}
 {{- if not (include "rollcall.externalURL" .) }}
-  {{- $port := $v.metricsApi.enabled | empty | ternary ",metricsApi.enabled=true,metricsApi.apiService.create=false" "" }}
+  {{- $port := include "rollcall.authenticatedPort" . | empty | ternary ",metricsApi.enabled=true,metricsApi.apiService.create=false" "" }}
   {{- $off = append $off (list "a URL for the page and for links" (print "ingress.enabled=true,ingress.host=HOST" $port)) }}
 {{- end }}
 {{- range $off }}

@@ -16,7 +16,7 @@ Only the value unauthenticated selects port 8000. Without it, rendering fails if
 name: rollcall-aggregator
 port: 8000
 {{- else }}
-  {{- if not $values.metricsApi.enabled }}
+  {{- if not (include "rollcall.authenticatedPort" (index . 0)) }}
     {{- fail (printf `
 
 %s.enabled needs the authenticated port. Set metricsApi.enabled=true and, if the cluster has a

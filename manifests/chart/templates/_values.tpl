@@ -34,8 +34,17 @@ lacked are missing too, so templates must accept nil for every key.
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
-{{- range list "agentless" "scrape" "ingress" "httpRoute" }}
+{{- range list "agentless" "scrape" "customMetrics" "ingress" "httpRoute" }}
   {{- $_ := set $.Values . (get $.Values . | default dict) }}
+{{- end }}
+{{- $custom := .Values.customMetrics }}
+{{- $_ := set $custom "apiService" ($custom.apiService | default dict) }}
+{{- if kindIs "invalid" $custom.apiService.create }}
+  {{- $_ := set $custom.apiService "create" true }}
+{{- end }}
+{{- /* Custom metrics are scraped series. */}}
+{{- if $custom.enabled }}
+  {{- $_ := set .Values.scrape "enabled" true }}
 {{- end }}
 {{- /* Each source of rules and each destination turns alerts on. */}}
 {{- $alerts := .Values.alerts | default dict }}
@@ -53,10 +62,8 @@ lacked are missing too, so templates must accept nil for every key.
 {{- end }}
 
 {{/*
-"true" if the chart cannot check which Service the APIServices name. apiservice-guard.yaml then has
-the API server check that.
+"true" if aggregators open the authenticated port, which serves both metrics APIs.
 */}}
-{{- define "rollcall.guarded" -}}
-{{- $values := .Values.metricsApi.apiService }}
-{{- if and .Values.metricsApi.enabled $values.create (not $values.takeOver) (not (include "rollcall.connected" .)) }}true{{ end }}
+{{- define "rollcall.authenticatedPort" -}}
+{{- if or .Values.metricsApi.enabled .Values.customMetrics.enabled }}true{{ end }}
 {{- end }}

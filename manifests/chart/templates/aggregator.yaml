@@ -108,7 +108,7 @@ spec:
         {{- else }}
         - --record-states=false
         {{- end }}
-        {{- if .Values.metricsApi.enabled }}
+        {{- if include "rollcall.authenticatedPort" . }}
         - --resource-metrics
         {{- if ne (int .Values.metricsApi.port) 8443 }}
         - --resource-listen=:{{ .Values.metricsApi.port }}
@@ -133,6 +133,12 @@ spec:
         {{- /* With prometheusRules, the flag follows below. */}}
         {{- if and $alerts.trustedNamespaces (not $alerts.prometheusRules) }}
         - {{ join "," $alerts.trustedNamespaces | print "--alert-trusted-namespaces=" | quote }}
+        {{- end }}
+        {{- end }}
+        {{- if .Values.customMetrics.enabled }}
+        - --custom-metrics
+        {{- if ne (.Values.customMetrics.window | default "2m") "2m" }}
+        - --custom-metrics-window={{ .Values.customMetrics.window }}
         {{- end }}
         {{- end }}
         {{- if $kubeletCA }}
@@ -233,7 +239,7 @@ spec:
         - name: gossip-udp
           containerPort: 7946
           protocol: UDP
-        {{- if .Values.metricsApi.enabled }}
+        {{- if include "rollcall.authenticatedPort" . }}
         - name: metrics-api
           containerPort: {{ required "metricsApi.port must not be empty" .Values.metricsApi.port }}
           protocol: TCP

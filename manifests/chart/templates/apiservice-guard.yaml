@@ -1,14 +1,16 @@
 {{- include "rollcall.values" . -}}
-{{- if include "rollcall.guarded" . }}
-{{- $service := printf "%s/rollcall-metrics-api" .Release.Namespace }}
+{{- range $key, $api := include "rollcall.apis" . | fromYaml }}
+{{- if include "rollcall.guarded" (get $.Values $key) }}
+{{- $service := printf "%s/rollcall-metrics-api" $.Release.Namespace }}
+---
 # Once it is loaded, this policy keeps the manifest from replacing another server's APIService. The API
 # server loads policies once a second, and Argo CD waits two seconds between sync waves.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: rollcall-metrics-api-guard
+  name: {{ $api.guard }}
   labels:
-    {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+    {{- include "rollcall.labels" (list $ "aggregator") | nindent 4 }}
   annotations:
     argocd.argoproj.io/sync-wave: "-100"
 spec:
@@ -23,10 +25,13 @@ spec:
       apiVersions: [v1]
       operations: [UPDATE]
       resources: [apiservices]
-      resourceNames: [v1beta1.metrics.k8s.io, v1.metrics.k8s.io]
+      resourceNames:
+      {{- range $api.versions }}
+      - {{ . }}.{{ $api.group }}
+      {{- end }}
       scope: "*"
   matchConditions:
-  # takeOver and the switch in docs/replace-metrics-server.md omit this annotation, so the guard allows them.
+  # takeOver and the switch in {{ $api.manual }} omit this annotation, so the guard allows them.
   - name: guarded
     expression: has(object.metadata.annotations) && 'rollcall-metrics/guarded' in object.metadata.annotations
   variables:
@@ -40,18 +45,19 @@ spec:
     reason: Forbidden
     messageExpression: >-
       'APIService ' + object.metadata.name + ' names ' + variables.before + ', and the chart does not replace it.
-      Set metricsApi.apiService.create=false to run Rollcall beside it.
-      To switch, see docs/replace-metrics-server.md.'
+      Set {{ $key }}.apiService.create=false to run Rollcall beside it.
+      To switch, see {{ $api.manual }}.'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: rollcall-metrics-api-guard
+  name: {{ $api.guard }}
   labels:
-    {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+    {{- include "rollcall.labels" (list $ "aggregator") | nindent 4 }}
   annotations:
     argocd.argoproj.io/sync-wave: "-100"
 spec:
-  policyName: rollcall-metrics-api-guard
+  policyName: {{ $api.guard }}
   validationActions: [Deny]
+{{- end }}
 {{- end }}

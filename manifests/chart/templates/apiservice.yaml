@@ -1,8 +1,11 @@
 {{- include "rollcall.values" . -}}
-{{- if and .Values.metricsApi.enabled .Values.metricsApi.apiService.create }}
-{{- $values := .Values.metricsApi.apiService }}
+{{- range $key, $api := include "rollcall.apis" . | fromYaml }}
+{{- $section := get $.Values $key }}
+{{- if and $section.enabled $section.apiService.create }}
+{{- $values := $section.apiService }}
+{{- $guarded := include "rollcall.guarded" $section }}
 {{- $annotations := deepCopy ($values.annotations | default dict) }}
-{{- if include "rollcall.guarded" . }}
+{{- if $guarded }}
 {{- if $values.v1 }}
 {{- fail `
 
@@ -14,28 +17,33 @@ so registering it would take them from metrics-server. Run kubectl get apiservic
 {{- end }}
 {{- $_ := set $annotations "rollcall-metrics/guarded" "true" }}
 {{- end }}
-{{- range $version := list "v1beta1" "v1" }}
-{{- $name := printf "%s.metrics.k8s.io" $version }}
+{{- /*
+Clients prefer the newer version. A new v1beta2 would take them from a provider that registers only
+v1beta1, as prometheus-adapter does, and the guard cannot detect that.
+*/}}
+{{- $wanted := dict "v1beta1" true "v1beta2" (not $guarded) "v1" $values.v1 }}
+{{- range $version := $api.versions }}
+{{- $name := printf "%s.%s" $version $api.group }}
 {{- $live := lookup "apiregistration.k8s.io/v1" "APIService" "" $name }}
 {{- $service := printf "%s/%s" (dig "spec" "service" "namespace" "?" $live) (dig "spec" "service" "name" "?" $live) }}
 {{- $ours := eq $service (printf "%s/rollcall-metrics-api" $.Release.Namespace) }}
 {{- $allowed := or $values.takeOver $ours }}
 {{- /* A version that is registered already moves with v1beta1. */}}
-{{- if or (eq $version "v1beta1") $values.v1 (and $live $allowed) }}
+{{- if or (get $wanted $version) (and $live $allowed) }}
 {{- if and $live (not $allowed) }}
 {{- fail (printf `
 
 APIService %s names %s, and the chart does not replace it.
-Set metricsApi.apiService.create=false to run Rollcall beside it.
-To switch, see docs/replace-metrics-server.md.
-` $name $service) }}
+Set %s.apiService.create=false to run Rollcall beside it.
+To switch, see %s.
+` $name $service $key $api.manual) }}
 {{- end }}
 {{- if and $live (not $ours) $.Release.IsUpgrade (hasPrefix "v3." $.Capabilities.HelmVersion.Version) }}
 {{- fail (printf `
 
 APIService %s names %s. Helm 3 would add it to the release without changing it.
-Switch it first, as in step 3 of docs/replace-metrics-server.md, or set metricsApi.apiService.create=false.
-` $name $service) }}
+Switch it first, as in %s, or set %s.apiService.create=false.
+` $name $service $api.switch $key) }}
 {{- end }}
 ---
 # Aggregators write spec.caBundle and spec.insecureSkipTLSVerify. In the release, a rollback or
@@ -51,7 +59,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  group: metrics.k8s.io
+  group: {{ $api.group }}
   version: {{ $version }}
   groupPriorityMinimum: 100
   versionPriority: 100
@@ -59,6 +67,7 @@ spec:
     name: rollcall-metrics-api
     namespace: {{ $.Release.Namespace }}
     port: 443
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- include "rollcall.values" . -}}
-{{- if .Values.metricsApi.enabled }}
+{{- if include "rollcall.authenticatedPort" . }}
 # The API server connects to this Service. Its name must match the aggregators' certificates
 # (--resource-service).
 apiVersion: v1

@@ -1,5 +1,5 @@
 {{- include "rollcall.values" . -}}
-{{- if and .Values.metricsApi.enabled .Values.metricsApi.warnOnRemoval }}
+{{- if and (include "rollcall.authenticatedPort" .) .Values.metricsApi.warnOnRemoval }}
 # manifests/components/metrics-api-standby/removal-warning.yaml has the reasons.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

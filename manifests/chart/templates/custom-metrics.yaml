@@ -1,0 +1,47 @@
+{{- include "rollcall.values" . -}}
+{{- if .Values.customMetrics.enabled }}
+# The rights needed to serve custom.metrics.k8s.io, in addition to those of rollcall-metrics-api.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: rollcall-custom-metrics
+  labels:
+    {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+rules:
+# Aggregators write their CA to the APIServices, and delete them when their namespace is deleted.
+- apiGroups: [apiregistration.k8s.io]
+  resources: [apiservices]
+  resourceNames: [v1beta1.custom.metrics.k8s.io, v1beta2.custom.metrics.k8s.io]
+  verbs: [list, watch, update, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: rollcall-custom-metrics
+  labels:
+    {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: rollcall-custom-metrics
+subjects:
+- kind: ServiceAccount
+  name: rollcall-aggregator
+  namespace: {{ .Release.Namespace }}
+---
+# A user who may view a namespace may read its custom metrics. Kubernetes already grants this
+# right to the controller of HorizontalPodAutoscalers.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: rollcall-custom-metrics-reader
+  labels:
+    {{- include "rollcall.labels" (list . "") | nindent 4 }}
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+rules:
+- apiGroups: [custom.metrics.k8s.io]
+  resources: ["*"]
+  verbs: [get]
+{{- end }}

@@ -1,0 +1,34 @@
+# Rollcall serves custom.metrics.k8s.io, for autoscaling on the metrics of applications. This
+# replaces an existing prometheus-adapter, so read docs/autoscaling.md first.
+#
+# List it after one component of each line. It includes none, because kustomize rejects duplicates.
+#   metrics-api-standby, metrics-api or metrics-api-v1
+#   scrape or scrape-two-weeks
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+resources:
+- rbac.yaml
+- apiservices.yaml
+
+patches:
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --custom-metrics
+
+# These change nothing, but fail the build if one of those components is missing. The APIServices
+# would then be unavailable, which blocks the deletion of namespaces.
+replacements:
+- source: {kind: Service, name: rollcall-metrics-api, fieldPath: metadata.name}
+  targets:
+  - select: {kind: APIService, name: v1beta2.custom.metrics.k8s.io}
+    fieldPaths: [spec.service.name]
+- source: {kind: ClusterRoleBinding, name: rollcall-scrape, fieldPath: roleRef.kind}
+  targets:
+  - select: {kind: ClusterRoleBinding, name: rollcall-custom-metrics}
+    fieldPaths: [roleRef.kind]

@@ -19,6 +19,7 @@ workload is what pods of the tests of a cluster run. It ends at SIGTERM.
   workload pause                            waits
   workload serve --listen :8080             answers every request with its host name
   workload export --prefix shop             serves the metrics of an application
+  workload load --load 10                   serves metrics of a load that can be changed
   workload forward --listen … --to …        forwards TCP connections
   workload burn --millicores 50             uses CPU and memory
   workload write --file /data/file          writes to a disk
@@ -43,7 +44,7 @@ func main() {
 // exec runs a command line and returns the exit code.
 func exec(ctx context.Context, args []string) int {
 	commands := map[string]func() command{
-		"pause": pause, "serve": serve, "export": export, "forward": forward, "burn": burn, "write": write, "leak": leak, "intrude": intrude,
+		"pause": pause, "serve": serve, "export": export, "load": load, "forward": forward, "burn": burn, "write": write, "leak": leak, "intrude": intrude,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		fmt.Fprint(os.Stderr, about)

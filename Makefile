@@ -180,9 +180,10 @@ $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS):
 test-cluster-others:
 	cd e2e/cluster && $(TEST) -count=1 -skip '^($(shell echo TestSmoke $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) | tr ' ' '|'))$$' ./...
 # These targets name checks that are part of another test.
-.PHONY: TestPastStays TestStates TestSources TestScrape TestSilences
+.PHONY: TestPastStays TestStates TestSources TestScrape TestSilences TestAutoscaling
 TestPastStays TestStates TestSources TestScrape: TestIncident
 TestSilences: TestAlerts
+TestAutoscaling: TestRecipes
 
 # The release tier.
 

@@ -53,7 +53,7 @@ func images() (all build.Choice) {
 	measures := selected("TestWholeStack") && os.Getenv(stackVariable) != ""
 	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestRecipes", "TestWithoutAgents")
 	all.Clients = measures || anySelected("TestAlerts", "TestChart", "TestHelm", "TestRecipes", "TestSmallRecipe", "TestThroughAPIServer", "TestWithoutAgents")
-	upgrades := anySelected("TestHelm", "TestIncident", "TestLongRetention", "TestRollcall")
+	upgrades := anySelected("TestHelm", "TestIncident", "TestLongRetention", "TestRecipes", "TestRollcall")
 	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSmallRecipe", "TestSmoke", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}

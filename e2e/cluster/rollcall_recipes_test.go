@@ -11,10 +11,10 @@ import (
 )
 
 // TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
-// the commands of the manual.
+// the commands of the manual. It then scales Deployments on custom metrics.
 func TestRecipes(t *testing.T) {
 	needAlertmanager(t)
-	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}, MetricsServer: true}}, rollcall, "shop")
+	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag, newTag}, MetricsServer: true}}, rollcall, "shop")
 	u := newUsage(t, c)
 	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	u.kubectl([]byte(u.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
@@ -24,7 +24,7 @@ func TestRecipes(t *testing.T) {
 	u.createNamespace("shop", "testdata/recipes.yaml")
 	u.servesTop(serviceOfMetricsServer)
 
-	// Each step needs the previous one.
+	// Each step needs the previous one, except that the last also runs alone.
 	for _, s := range []struct {
 		name string
 		run  func(*usage)
@@ -34,6 +34,7 @@ func TestRecipes(t *testing.T) {
 		{"from kube-prometheus-stack", (*usage).switchToReplaceRecipe},
 		{"replace", (*usage).replaceRecipe},
 		{"idle", (*usage).sleepsWhileIdle},
+		{"autoscaling", (*usage).autoscaling},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { s.run(newUsage(t, c)) }) {
 			return

@@ -59,7 +59,7 @@ func (u *usage) turn(millicores int) (began time.Time) {
 				if p.DeletionTimestamp != nil || p.Status.Phase != corev1.PodRunning {
 					continue
 				}
-				if err := u.order(ctx, p.Status.PodIP, millicores); err != nil {
+				if err := u.put(ctx, p.Status.PodIP, "/millicores", millicores); err != nil {
 					return err
 				}
 				turned++
@@ -92,9 +92,10 @@ func (u *usage) follow(millicores int, began time.Time) scaleTimes {
 	return took
 }
 
-func (u *usage) order(ctx context.Context, pod string, millicores int) error {
+// put changes a setting of the workload in a pod.
+func (u *usage) put(ctx context.Context, podIP, path string, value int) error {
 	client := http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DialContext: u.c.Nodes[0].DialContext, DisableKeepAlives: true}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+pod+":8080/millicores", strings.NewReader(fmt.Sprint(millicores)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+podIP+":8080"+path, strings.NewReader(fmt.Sprint(value)))
 	if err != nil {
 		return err
 	}

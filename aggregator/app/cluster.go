@@ -108,9 +108,10 @@ type Authority interface {
 type Backend struct {
 	// Snapshot holds the newest values of all nodes.
 	Snapshot *snapshot.Snapshot
-	// Evaluator may read all namespaces. Router is nil if scraping is off.
+	// Evaluator may read all namespaces. Router and Targets are nil if scraping is off.
 	Evaluator *promql.Evaluator
 	Router    *routing.Router
+	Targets   fleet.Targets
 	// Routes require a [query.Caller] in each request's context, and return only the data that
 	// this caller may see. Public routes return no data of the cluster, and need no caller.
 	Routes, Public *http.ServeMux

@@ -219,7 +219,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if kube.Services != nil {
 		services, err = kube.Services(ctx, Backend{
 			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Handover: changes.handover, Ready: ready, Listen: a.listen,
-			Evaluator: evaluator, Router: a.fleet.Router,
+			Evaluator: evaluator, Router: a.fleet.Router, Targets: a.fleet.Targets,
 			Settled: members.settled, InFleet: func() error { return errors.Join(members.inFleet(client.Connected), reader.Ready()) },
 		})
 		if err != nil {

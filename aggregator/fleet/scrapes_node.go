@@ -31,8 +31,10 @@ const (
 	whyUnsaved    = "the node went down, and may have lost its last scrape"
 	whyPowerLoss  = "the node lost power or was reset, so its last scrapes may be lost, and no agent was scraping it afterwards"
 	whyOff        = "scraping was off; turn on the component scrape"
-	whyHidden     = "a target of another namespace, which may have series of yours, was not scraped"
 )
+
+// WhyHidden is the reason for an absent target that the caller may not see.
+const WhyHidden = "a target of another namespace, which may have series of yours, was not scraped"
 
 // A nodeScrapes narrows what an operation lacks of one node to the scrapes that could have changed its result.
 //
@@ -211,7 +213,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 		if !m.OtherNamespaces {
 			return nil
 		}
-		m.Target, why = coverage.AnyTarget(), whyHidden
+		m.Target, why = coverage.AnyTarget(), WhyHidden
 	}
 	a := coverage.Absence{Source: string(labelled.Scrape), Node: n.from.node, Target: m.Target, Why: why}
 	if missing := n.covered.Missing; why == whyNoResponse && len(missing) > 0 && !isOutage(missing[0].Outcome) {
@@ -226,7 +228,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 		a.From, a.To = p.From, p.To
 		a.Slight = true
 		a.Why = why
-		if m.Why == "" && why != whyHidden && n.precedesDeath(p) {
+		if m.Why == "" && why != WhyHidden && n.precedesDeath(p) {
 			a.Why = whyUnsaved
 		}
 		all = append(all, a)

@@ -154,7 +154,7 @@ func (m *market) checkMissingData() {
 	}
 	// The controller reports the average of the pods that have a value.
 	m.awaitScale(podScalers(), 2, lowLoad)
-	m.awaitInactive(objectScaler(), "is down")
+	m.awaitInactive(objectScaler(), m.firstPods["object"].Name+" is down")
 	checkUnscaled()
 }
 

@@ -62,7 +62,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 
 	services := func(ctx context.Context, b app.Backend) (app.Services, error) {
 		a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: &f.expected, Pods: running, Joined: b.InFleet}, env.Registry)
-		a.custom = custommetrics.New(custommetrics.Config{Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Pods: running})
+		a.custom = custommetrics.New(custommetrics.Config{Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Pods: running})
 		b.Ready.Add("pods", running.Synced)
 		listener, err := b.Listen(ctx, "handover", c.handoverAt.String())
 		if err != nil {

@@ -47,7 +47,10 @@ func withWorkers(t *testing.T, test func(c *churn, second *application)) {
 	t.Helper()
 	rules := func(c *churn) {
 		const median = `histogram_quantile(0.5, sum by (le, pod) (rate(http_request_duration_seconds_bucket[2m])))`
-		c.addRules("shop", ruleGroup{Name: "latency", Rules: []ruleSpec{{Record: "latency:p50", Expr: median}}})
+		c.addRules("shop", ruleGroup{Name: "latency", Rules: []ruleSpec{
+			{Record: "latency:p50", Expr: median},
+			{Record: "backlog", Expr: "sum(queue_length)", Labels: map[string]string{"job": "import"}},
+		}})
 		forged := map[string]string{"pod": "web-0"}
 		c.addRules("bank", ruleGroup{Name: "latency", Rules: []ruleSpec{
 			{Record: "latency:p50", Expr: "vector(9)", Labels: forged},
@@ -111,12 +114,12 @@ func (c *churn) wantWorkers(pattern string) {
 	}
 }
 
-// watchRates checks for some time that no rate of shop/web is more than a quarter too low.
+// watchRates checks for some time that no rate of shop/web is too low.
 func (c *churn) watchRates(d time.Duration) {
 	c.t.Helper()
 	for range d / (5 * time.Second) {
 		c.wait(5 * time.Second)
-		c.wantCustom("shop/pods/app=web/http_requests", `web-0=2( web-1=(2|1[5-9]\d\dm))?`)
+		c.wantCustom("shop/pods/app=web/http_requests", `web-0=2( web-1=2)?`)
 		c.wantCustom("shop/services/web/queue_length", "Service 14|error: .*web-1.*")
 	}
 }
@@ -146,7 +149,7 @@ func TestCustomMetrics(t *testing.T) {
 			{"shop/pods/app=web/http_requests_total", "error: .* did you mean http_requests.*"},
 			{"shop/pods/app=web/http_requests code=500", `error: there is no series http_requests_total.code="500",.* in the last 2m`},
 			{"shop/pods/app=cart/http_requests", `error: no running pod .* "app=cart"`},
-			{"blog/pods/app=web/http_requests", "error: the pod web-0 has no target .*"},
+			{"blog/pods/app=web/http_requests", "error: the pod web-0 has no target, .*"},
 			{"shop/pods/app=web/queue_length size>1", "error: .* cannot compare numbers.*"},
 			{"shop/services/app=web/queue_length", "error: only pods .*"},
 			{"/nodes/node-1/cpu_usage", "error: .* only for one namespace .*"},
@@ -171,8 +174,10 @@ func TestCustomMetrics(t *testing.T) {
 func TestCustomMetricsOmitAFailingTarget(t *testing.T) {
 	t.Parallel()
 	withWorkers(t, func(c *churn, second *application) {
+		c.wantCustom("shop/jobs.batch/import/backlog", "Job 14")
 		second.serves(brokenPage)
 		c.watchRates(35 * time.Second)
+		c.wantCustom("shop/jobs.batch/import/backlog", "error: .* web-1 is down.*")
 		c.wantWorkers("web-0=V")
 		c.watchRates(5 * time.Minute)
 		c.wantCustom("shop/pods/web-1/queue_length", "error: .* the target of the pod web-1 is down.*")
@@ -187,7 +192,25 @@ func TestCustomMetricsOmitAFailingTarget(t *testing.T) {
 		c.wantCustom("shop/services/web/queue_length", "Service 14")
 		starting.serves(worker)
 		c.wait(time.Minute)
-		c.wantCustom("shop/pods/web-2/http_requests", "Pod .*")
+		c.wantCustom("shop/pods/web-2/http_requests", "error: .* too new to fill the window.*")
+		c.wantCustom("/namespaces/shop/http_requests", "Namespace .*")
+		c.wait(time.Minute)
+		c.wantCustom("shop/pods/web-2/http_requests", "Pod 2")
+
+		c.log("a rollout replaces it", "")
+		c.deployWorker("node-3", "shop", "web-3")
+		c.wait(2 * time.Second)
+		c.undeploy(starting)
+		for range 20 {
+			c.wait(2 * time.Second)
+			c.wantCustom("shop/services/web/queue_length", "Service 21|error: .* web-3 has not been scraped yet")
+		}
+		c.wantCustom("shop/services/web/queue_length", "Service 21")
+
+		c.log("a canary never responds", "")
+		c.deployWorker("node-3", "shop", "canary-0").serves(brokenPage)
+		c.wait(3 * time.Minute)
+		c.wantCustom("shop/services/web/queue_length", "error: .* canary-0 is down.*")
 	})
 }
 
@@ -213,6 +236,7 @@ func TestCustomMetricsWhileNodesFail(t *testing.T) {
 		c.watchRates(time.Minute)
 		c.wantWorkers("web-0=V")
 		c.edit("shop/web-1", func(p *core.Pod) { p.Status.Conditions = nil })
+		c.wait(time.Minute)
 		c.wantCustom("shop/services/web/queue_length", "Service 7")
 	})
 }

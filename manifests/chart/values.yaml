@@ -302,8 +302,8 @@ customMetrics: &customMetrics
   # Serve custom.metrics.k8s.io. This turns on scraping and opens metricsApi.port. It does not
   # register metrics.k8s.io.
   enabled: false
-  # The period over which the rate of a counter is computed, from 30s to 10m. Keep it at least twice
-  # the scrape interval.
+  # The period over which the rate of a counter is computed, from 30s to 10m. It should hold
+  # four scrapes.
   window: 2m
   apiService:
     # Register the APIServices of v1beta2 and v1beta1. With false, aggregators serve the API, but the

@@ -30,17 +30,17 @@ func (r *request) explain(ctx context.Context, found *reading) error {
 	}
 	var causes []string
 	if r.selected != nil && catalog.MayBeScraped(found.matchers()) {
-		all, err := r.readTargets(ctx, r.objects)
+		all, err := r.readTargets(ctx, r.objects, 0)
 		if err != nil {
 			return err
 		}
 		all = slices.DeleteFunc(all, func(t target) bool { return !r.isSelected(t.pod) })
-		if down := failing(all, false); len(down) > 0 {
-			causes = append(causes, r.gapOfTarget(down[0]).why)
+		if i := slices.IndexFunc(all, func(t target) bool { return !t.isUp }); i >= 0 {
+			causes = append(causes, r.gapOfTarget(all[i], "is down").why)
 		}
 		if len(all) == 0 {
-			const noTarget = "the pod %s has no target that was scraped in the last %v: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape"
-			causes = append(causes, fmt.Sprintf(noTarget, r.selected[0].Name, prommodel.Duration(r.Window)))
+			const noTarget = "the pod %s has no target, or awaits its first scrape: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape"
+			causes = append(causes, fmt.Sprintf(noTarget, r.selected[0].Name))
 		}
 	}
 	if len(r.knownMeanings()) == 0 {

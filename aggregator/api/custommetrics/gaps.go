@@ -3,6 +3,7 @@ package custommetrics
 import (
 	"fmt"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -12,6 +13,8 @@ import (
 type gap struct {
 	// pod is set if only the targets of that pod in the request's namespace are concerned. Otherwise node is, if only one is.
 	pod, node string
+	// isForeign is set for a target of another namespace.
+	isForeign bool
 	// why is for the namespace's users, so it names no node and nothing in another namespace.
 	why string
 }
@@ -19,7 +22,7 @@ type gap struct {
 // gapOf returns the first gap that may concern a pod, or nil.
 func (found *reading) gapOf(pod *pods.Pod) *gap {
 	for _, g := range found.gaps {
-		isOnNode := g.pod == "" && (g.node == "" || g.node == pod.Node)
+		isOnNode := g.pod == "" && !g.isForeign && (g.node == "" || g.node == pod.Node)
 		if !found.isLocal || isOnNode || g.pod == pod.Name {
 			return &g
 		}
@@ -27,24 +30,25 @@ func (found *reading) gapOf(pod *pods.Pod) *gap {
 	return nil
 }
 
-// gapsIn returns what would fail a strict query.
-func (r *request) gapsIn(result *promql.Result) (all []gap) {
+// gapsIn returns what would fail a strict query. For the rate of a pod, which can be omitted alone, any lost sample counts.
+func (r *request) gapsIn(result *promql.Result, of meaning) (all []gap) {
 	c := &result.Coverage
+	needsAll := of.isRate && r.selected != nil
 	for _, a := range c.Uncollected {
 		switch {
-		case a.Slight:
+		case a.Slight && (!needsAll || a.Target.Pod == ""):
 		case a.Target.Pod != "" && a.Target.Namespace == r.namespace:
 			all = append(all, gap{pod: a.Target.Pod, why: fmt.Sprintf("scrapes of the pod %s are missing: %s", a.Target.Pod, a.Reason())})
 		default:
-			all = append(all, gap{node: a.Node, why: "samples are missing: " + a.Reason()})
+			all = append(all, gap{node: a.Node, isForeign: a.Why == fleet.WhyHidden, why: "samples are missing: " + a.Reason()})
 		}
 	}
 	for _, m := range c.Lacking() {
 		all = append(all, gap{node: m.Node, why: fmt.Sprintf("the samples of a node are missing (%s)", m.Outcome)})
 	}
 	for _, a := range c.Lost {
-		if a.Why == coverage.WrongClock {
-			all = append(all, gap{node: a.Node, why: "the clock of a node was wrong"})
+		if needsAll || a.Why == coverage.WrongClock {
+			all = append(all, gap{node: a.Node, why: fmt.Sprintf("samples of a node are lost or misplaced (%s)", a.Why)})
 		}
 	}
 	for _, a := range c.Unwatched {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	prommodel "github.com/prometheus/common/model"
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -17,60 +19,67 @@ import (
 type target struct {
 	routing.Source
 	pod string
-	// isUp is the result of the last scrape.
-	isUp bool
-	// succeeded and failed count the scrapes in the window, except those before a new target first responded.
-	succeeded, failed int
-	// beganDown is set if the first of these failed.
-	beganDown bool
+	// isUp is the result of the last scrape. wasUp is set if any has succeeded within [Config.Window].
+	isUp, wasUp bool
+	// A rate is too low if its window begins without samples, but is right across later failures. beganDown is set if the
+	// first scrape of the window failed, and isNew if the target first responded after a quarter of it.
+	beganDown, isNew bool
 }
 
-// readTargets returns the matching targets that were scraped in the window. They may be in any namespace.
-func (r *request) readTargets(ctx context.Context, ms model.Matchers) (all []target, _ error) {
+// readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
+func (r *request) readTargets(ctx context.Context, ms model.Matchers, window time.Duration) (all []target, _ error) {
+	length := max(window+r.Window, labelled.ScrapedLifetime)
 	selector := selectorOf(ms.With(oneOf(model.NameLabel, targets.Up)))
-	result, err := r.evaluate(ctx, fmt.Sprintf("%s[%v]", selector, prommodel.Duration(2*r.Window)))
+	result, err := r.evaluate(ctx, fmt.Sprintf("%s[%v]", selector, prommodel.Duration(length)))
 	if err != nil {
 		return nil, err
 	}
 	defer result.Close()
-	windowStart := r.time.Add(-r.Window).UnixMilli()
+	ago := func(d time.Duration) int64 { return r.time.Add(-d).UnixMilli() }
 	for _, series := range result.Value.(engine.Matrix) {
-		t := target{Source: routing.SourceOf(series.Metric), pod: series.Metric.Get(model.PodLabel)}
-		for _, scrape := range withoutStart(series.Floats, windowStart-r.Window.Milliseconds()) {
-			t.isUp = scrape.F == 1
-			switch {
-			case scrape.T <= windowStart:
-			case t.isUp:
-				t.succeeded++
-			default:
-				t.beganDown = t.beganDown || t.succeeded == 0
-				t.failed++
-			}
+		ups := scrapes(series.Floats).withoutStart(ago(length))
+		last := ups[len(ups)-1]
+		if hasEnded := len(ups) > 1 && last.T+ups.interval() < ago(targets.MaxTimeout); hasEnded {
+			continue
 		}
-		if t.succeeded+t.failed > 0 {
-			all = append(all, t)
+		t := target{Source: routing.SourceOf(series.Metric), pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
+		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
+		if inWindow := ups.after(ago(window)); len(inWindow) > 0 {
+			t.beganDown = !hasSucceeded(inWindow[0])
+			t.isNew = ups[0].T > ago(window*3/4)
 		}
+		all = append(all, t)
 	}
-	return all, nil
+	return withoutSpares(all), nil
 }
 
-// withoutStart is given the scrapes of a target since a time in Unix milliseconds. If the target is younger, it removes those
-// before the first success.
-func withoutStart(scrapes []engine.FPoint, since int64) []engine.FPoint {
-	first := slices.IndexFunc(scrapes, func(p engine.FPoint) bool { return p.F == 1 })
-	if first <= 0 {
-		return scrapes
+// scrapes are the samples of a series up. Their times are in Unix milliseconds.
+type scrapes []engine.FPoint
+
+func hasSucceeded(p engine.FPoint) bool { return p.F == 1 }
+
+// interval needs two scrapes.
+func (all scrapes) interval() int64 { return all[1].T - all[0].T }
+
+func (all scrapes) after(t int64) scrapes {
+	for len(all) > 0 && all[0].T <= t {
+		all = all[1:]
 	}
-	interval := scrapes[1].T - scrapes[0].T
-	if isOlder := scrapes[0].T-interval*3/2 <= since; isOlder {
-		return scrapes
-	}
-	return scrapes[first:]
+	return all
 }
 
-// failing returns the targets that are down. With hasWindow, it adds those that were down at the start of the window, because
-// their rates are too low. A rate is right across the failures within its window.
-func failing(all []target, hasWindow bool) []target {
+// withoutStart removes the scrapes before the first success, if the target has begun after the time since which they were read.
+func (all scrapes) withoutStart(since int64) scrapes {
+	first := slices.IndexFunc(all, hasSucceeded)
+	if first <= 0 || all[0].T-all.interval()*3/2 <= since {
+		return all
+	}
+	return all[first:]
+}
+
+// withoutSpares removes the targets that have long been down while another of their pod and job is up. Such a port has no metrics,
+// as with an annotation that names none, or belongs to a sidecar.
+func withoutSpares(all []target) []target {
 	type podJob struct {
 		routing.Source
 		pod string
@@ -81,9 +90,5 @@ func failing(all []target, hasWindow bool) []target {
 			responds[podJob{t.Source, t.pod}] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(t target) bool {
-		// An annotation without a port makes a target of each port, and only one of them has metrics.
-		isSpare := t.succeeded == 0 && responds[podJob{t.Source, t.pod}]
-		return isSpare || t.isUp && (!hasWindow || !t.beganDown)
-	})
+	return slices.DeleteFunc(all, func(t target) bool { return !t.isUp && !t.wasUp && responds[podJob{t.Source, t.pod}] })
 }

@@ -29,14 +29,20 @@ type reading struct {
 	// sums is indexed by the name of the object.
 	sums map[string]float64
 	gaps []gap
+	// window is the time whose samples count. It is 0 for a gauge.
+	window time.Duration
+	// sources supply the series. With hasOwnSources, they are the targets of the objects themselves.
+	sources       sourceSet
+	hasOwnSources bool
 	// isLocal is set if the series of each pod come from its own targets, or from its node.
 	isLocal bool
 }
 
-// read returns the reading of the first meaning that has series or gaps, or else that of the first.
+// read returns the reading of the first meaning that the objects have or lack, or else that of the first.
 func (r *request) read(ctx context.Context) (first *reading, _ error) {
 	meanings := r.knownMeanings()
-	if len(meanings) == 0 { // The catalog lags behind the targets, and may be full.
+	areKnown := len(meanings) > 0
+	if !areKnown { // The catalog lags behind the targets, and may be full.
 		meanings = meaningsOf(r.metric.Name)
 	}
 	for _, m := range meanings {
@@ -44,7 +50,10 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(found.sums)+len(found.gaps) > 0 {
+		if err := r.findSources(ctx, found); err != nil {
+			return nil, err
+		}
+		if len(found.sums) > 0 || areKnown && found.hasOwnSources || r.firstGap(found) != nil {
 			return found, r.checkSources(ctx, found)
 		}
 		first = cmp.Or(first, found)
@@ -67,7 +76,7 @@ func (r *request) sum(ctx context.Context, m meaning) (*reading, error) {
 		return nil, err
 	}
 	defer result.Close()
-	found := &reading{meaning: m, sums: map[string]float64{}, gaps: r.gapsIn(result)}
+	found := &reading{meaning: m, sums: map[string]float64{}, gaps: r.gapsIn(result, m)}
 	for _, sample := range result.Value.(engine.Vector) {
 		found.sums[sample.Metric.Get(r.label)] = sample.F
 	}
@@ -75,7 +84,7 @@ func (r *request) sum(ctx context.Context, m meaning) (*reading, error) {
 }
 
 func (r *request) evaluate(ctx context.Context, text string) (*promql.Result, error) {
-	return r.Evaluator.Instant(ctx, text, r.time, promql.Options{MinShare: promql.AnyShare, Recordings: r.rules})
+	return r.Evaluator.Instant(ctx, text, r.time, promql.Options{Strict: true, MinShare: promql.AnyShare, Recordings: r.rules})
 }
 
 // completeObjects returns the sorted names of the objects that no gap concerns.

@@ -6,107 +6,146 @@ import (
 	"maps"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/sets"
+	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// checkSources determines where the series of a reading come from, and adds a gap for each such target that fails.
-func (r *request) checkSources(ctx context.Context, found *reading) error {
-	inputs, err := r.scrapedInputs(found.meaning)
-	if err != nil {
-		return err
+// A sourceSet has the result of [routing.Router.Sources].
+type sourceSet map[routing.Source]labels.Labels
+
+// findSources determines where the series of a reading come from.
+func (r *request) findSources(ctx context.Context, found *reading) error {
+	inputs := []model.Matchers{r.matchersFor(found.meaning)}
+	if found.isRate {
+		found.window = r.Window
 	}
-	sources := sourceSet{}
+	if r.isRecorded(found.meaning) {
+		of, err := r.rules.Inputs(selectorOf(found.matchers()))
+		if err != nil {
+			return err
+		}
+		inputs = of.Stored // They lack the matchers of the objects, whose label the rule may set.
+		found.window = min(found.window+of.Back, MaxWindow)
+	}
+	inputs = slices.DeleteFunc(inputs, func(ms model.Matchers) bool { return !catalog.MayBeScraped(ms) })
+	found.sources = sourceSet{}
 	for _, ms := range inputs {
 		more, err := r.Router.Sources(ctx, r.namespace, ms)
 		if err != nil {
 			return err
 		}
-		sources.Insert(more...)
+		maps.Copy(found.sources, more)
 	}
-	own := sourcesAmong(r.selected, sources)
-	found.isLocal = len(inputs) == 0 || len(own) > 0
-	hasWindow := found.isRate || r.isRecorded(found.meaning)
-	var only model.Matchers
+	if own := r.ownSources(found.sources); len(own) > 0 {
+		found.sources = own
+		found.hasOwnSources = true
+	}
+	found.isLocal = r.selected != nil && (found.hasOwnSources || len(inputs) == 0)
+	return nil
+}
+
+// ownSources returns those whose targets belong to the objects. If there are any, the others hardly report on these objects.
+func (r *request) ownSources(all sourceSet) sourceSet {
+	workloads := map[string]bool{}
+	for _, pod := range r.selected {
+		workloads[targets.WorkloadOf(pod.Name)] = true
+	}
+	own := sourceSet{}
+	for s, common := range all {
+		if s.Namespace == r.namespace && workloads[s.Workload] || r.selected == nil && r.objects.MatchSeries(common) {
+			own[s] = common
+		}
+	}
+	return own
+}
+
+// checkSources adds a gap for each target of a reading that fails, or is too new.
+func (r *request) checkSources(ctx context.Context, found *reading) error {
+	var ms model.Matchers
 	switch {
-	case len(own) > 0:
-		sources = own
-		only = r.objects
-	case len(sources) == 0:
+	case len(found.sources) == 0:
 		return nil
-	case r.selected != nil && !hasWindow: // A failed scrape of an exporter ends the gauges of the pods that it concerns.
+	case found.isLocal:
+		ms = r.objects
+	case r.selected != nil && found.window == 0: // A failed scrape of an exporter ends the gauges of the pods that it concerns.
 		return nil
 	}
-	all, err := r.readTargets(ctx, matchersOfSources(sources).With(only...))
+	all, err := r.readTargets(ctx, ms.With(found.sources.matchers()...), found.window)
 	if err != nil {
 		return err
 	}
-	for _, t := range failing(all, hasWindow) {
-		if sources.Has(t.Source) && (found.isLocal || r.isInService(t)) {
-			found.gaps = append(found.gaps, r.gapOfTarget(t))
+	for _, t := range all {
+		if !found.sources.has(t.Source) || !found.isLocal && !r.isInService(t) {
+			continue
 		}
+		switch {
+		case !t.isUp:
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "is down"))
+		case t.beganDown:
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "was down at the start of the window"))
+		case t.isNew && found.isLocal: // In the sum of several pods, the rates of the earlier ones make up for it.
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
+		}
+	}
+	if r.selected == nil && found.window == 0 {
+		found.gaps = append(found.gaps, r.unscraped(found.sources, all)...)
 	}
 	return nil
 }
 
-// scrapedInputs returns the selectors of scraped series that a meaning reads, also through recording rules.
-func (r *request) scrapedInputs(m meaning) ([]model.Matchers, error) {
-	all := []model.Matchers{r.matchersFor(m)}
-	if r.isRecorded(m) {
-		inputs, err := r.rules.Inputs(selectorOf(m.matchers()))
-		if err != nil {
-			return nil, err
-		}
-		all = nil
-		for _, ms := range inputs.Stored {
-			all = append(all, ms.With(r.objects...))
-		}
-	}
-	return slices.DeleteFunc(all, func(ms model.Matchers) bool { return !catalog.MayBeScraped(ms) }), nil
-}
-
-// isInService reports whether a target counts towards a sum. A pod that is starting or crashing has no share of the work.
+// isInService reports whether a target counts towards a sum. A pod that is starting, or has long failed, has no share of the
+// work. One that has just become unready may be overloaded.
 func (r *request) isInService(t target) bool {
 	pod, ok := r.Pods.Get(t.Namespace, t.pod)
-	return t.pod == "" || ok && pod.Ready
+	return t.pod == "" || ok && !pod.Deleting && (pod.Ready || t.wasUp)
 }
 
-func (r *request) gapOfTarget(t target) gap {
-	state := "is down"
-	if t.isUp {
-		state = "was down at the start of the window"
+// unscraped returns a gap for each ready pod of the namespace that awaits its first scrape. In a rollout, the gauges of its
+// predecessor have ended already.
+func (r *request) unscraped(sources sourceSet, scraped []target) (all []gap) {
+	workloads := map[string]bool{}
+	for s := range sources {
+		workloads[s.Workload] = true
 	}
+	isScraped := map[string]bool{}
+	for _, t := range scraped {
+		isScraped[t.pod] = true
+	}
+	for pod := range r.Pods.All(r.namespace) {
+		if !pod.Ready || pod.Deleting || isScraped[pod.Name] || !workloads[targets.WorkloadOf(pod.Name)] {
+			continue
+		}
+		isOfPod := func(t history.Target) bool {
+			return t.To > r.time.Unix() && t.Labels.Get(model.PodLabel) == pod.Name && sources.has(routing.SourceOf(t.Labels))
+		}
+		if recent, _ := r.Targets.Recent(pod.Node); slices.ContainsFunc(recent, isOfPod) {
+			all = append(all, gap{pod: pod.Name, why: fmt.Sprintf("the pod %s has not been scraped yet", pod.Name)})
+		}
+	}
+	return all
+}
+
+func (r *request) gapOfTarget(t target, state string) gap {
 	if t.Namespace != r.namespace || t.pod == "" {
 		return gap{why: "a target that reports on this namespace " + state}
 	}
 	return gap{pod: t.pod, why: fmt.Sprintf("the target of the pod %s %s; see kubectl rollcall targets -n %s", t.pod, state, r.namespace)}
 }
 
-type sourceSet = sets.Set[routing.Source]
-
-// sourcesAmong returns the sources that are the workloads of some pods.
-func sourcesAmong(selected []*pods.Pod, sources sourceSet) sourceSet {
-	workloads := sourceSet{}
-	for _, pod := range selected {
-		workloads.Insert(routing.Source{Namespace: pod.Namespace, Workload: targets.WorkloadOf(pod.Name)})
-	}
-	own := sources.Clone()
-	maps.DeleteFunc(own, func(s routing.Source, _ sets.Empty) bool {
-		s.Job = ""
-		return !workloads.Has(s)
-	})
-	return own
+func (all sourceSet) has(s routing.Source) bool {
+	_, ok := all[s]
+	return ok
 }
 
-// matchersOfSources selects at least the targets of some sources.
-func matchersOfSources(sources sourceSet) model.Matchers {
+// matchers selects at least the targets of the sources.
+func (all sourceSet) matchers() model.Matchers {
 	var namespaces, jobs []string
-	for s := range sources {
+	for s := range all {
 		namespaces = append(namespaces, s.Namespace)
 		jobs = append(jobs, s.Job)
 	}

@@ -28,9 +28,15 @@ func TestBusyNamespaceDelaysNoOther(t *testing.T) {
 		if !admits("bank") {
 			t.Error("another namespace waits")
 		}
+		time.Sleep(30 * time.Second)
 		for _, end := range ends {
 			end()
 		}
+		if admits("shop") || !admits("bank") {
+			t.Error("only the namespace that has exceeded its share must be refused")
+		}
+		time.Sleep(time.Minute)
+		ends[len(ends)-1]()
 		if len(all.queues) > 0 {
 			t.Errorf("%d queues are left", len(all.queues))
 		}

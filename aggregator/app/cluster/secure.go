@@ -64,7 +64,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 
 	if flags.customMetrics {
 		cfg.Custom = custommetrics.New(custommetrics.Config{
-			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Pods: c.pods,
+			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Pods: c.pods,
 		})
 	}
 

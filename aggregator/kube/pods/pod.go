@@ -29,8 +29,8 @@ type Pod struct {
 	Idle string
 	// Ended is the last time a container terminated, in Unix seconds, or 0 if none has.
 	Ended uint32
-	// Ready is set if Services send it requests: its condition Ready is true, and it is not being deleted.
-	Ready bool
+	// Ready is its condition of that name. Deleting is set while it terminates.
+	Ready, Deleting bool
 
 	// running is false for a pod that is pending or finished. Only its names and its node are set.
 	running bool
@@ -50,7 +50,7 @@ func uidOf(p *corev1.Pod) string {
 
 // isReady computes Pod.Ready.
 func isReady(p *corev1.Pod) bool {
-	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }

@@ -115,6 +115,7 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 	}
 	kept.running, kept.UID, kept.Labels, kept.Ended = true, uidOf(p), s.interner.labels(p.Labels), endedIn(p)
 	kept.Ready = isReady(p)
+	kept.Deleting = p.DeletionTimestamp != nil
 	kept.Containers = s.interner.shared(runningIn(p))
 	if kept.Containers == "" {
 		kept.Idle = s.interner.shared(idleIn(p))

@@ -7,13 +7,13 @@ metricsApi:
   versions: [v1beta1, v1]
   guard: rollcall-metrics-api-guard
   manual: docs/replace-metrics-server.md
-  switch: step 3 of docs/replace-metrics-server.md
+  switch: Switch it first, as in step 3 of docs/replace-metrics-server.md
 customMetrics:
   group: custom.metrics.k8s.io
   versions: [v1beta1, v1beta2]
   guard: rollcall-custom-metrics-guard
   manual: docs/autoscaling.md
-  switch: docs/autoscaling.md
+  switch: Remove it first, as in docs/autoscaling.md
 {{- end }}
 
 {{/*

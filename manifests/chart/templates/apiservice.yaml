@@ -42,7 +42,7 @@ To switch, see %s.
 {{- fail (printf `
 
 APIService %s names %s. Helm 3 would add it to the release without changing it.
-Switch it first, as in %s, or set %s.apiService.create=false.
+%s, or set %s.apiService.create=false.
 ` $name $service $api.switch $key) }}
 {{- end }}
 ---

@@ -218,6 +218,7 @@ func TestCustomMetricsWhileNodesFail(t *testing.T) {
 	t.Parallel()
 	withWorkers(t, func(c *churn, _ *application) {
 		c.deployWorker("node-3", "shop", "cart-0").serves(requests)
+		c.wait(2 * time.Minute)
 		c.update("node-2")
 		c.watchRates(4 * time.Minute)
 		c.restartAggregators()

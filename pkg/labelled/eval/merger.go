@@ -230,7 +230,7 @@ func (m *Merger) reserveBytes() error {
 
 // Series returns the result of any operation but [Aggregate], sorted by labels.
 func (m *Merger) Series() []labelled.Series {
-	endSuperseded(m.series, m.senders, m.operation.Lookback)
+	endSuperseded(m.series, m.senders)
 	m.senders = nil
 	slices.SortFunc(m.series, func(a, b labelled.Series) int { return labels.Compare(a.Labels, b.Labels) })
 	if m.operation.Scraped {

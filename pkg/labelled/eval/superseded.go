@@ -1,8 +1,6 @@
 package eval
 
 import (
-	"time"
-
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -18,8 +16,8 @@ type beginning struct {
 }
 
 // endSuperseded ends each open series where another node has continued the schedule of its target. nodes identifies the
-// node of each series, and may be empty. lookback is that of the operation.
-func endSuperseded(all []labelled.Series, nodes []int64, lookback time.Duration) {
+// node of each series, and may be empty.
+func endSuperseded(all []labelled.Series, nodes []int64) {
 	origins := make([]uint64, len(nodes))
 	newest := map[uint64]beginning{}
 	var buffer []byte
@@ -30,8 +28,9 @@ func endSuperseded(all []labelled.Series, nodes []int64, lookback time.Duration)
 		}
 	}
 	for i, node := range nodes {
-		if next := newest[origins[i]]; next.node != node && len(openRun(all[i].Points)) > 0 {
-			all[i].Points = endAtTakeover(all[i].Points, next.from, lookback)
+		next := newest[origins[i]]
+		if next.node != node && continuesSchedule(openRun(all[i].Points), next.from) {
+			all[i].Points = append(all[i].Points, aggregate.Stale(next.from))
 		}
 	}
 }
@@ -45,18 +44,12 @@ func openRun(points []aggregate.Point) []aggregate.Point {
 	return points[first:]
 }
 
-// endAtTakeover ends an open series at t, if that is a later time of its schedule. Intervals have whole seconds, and another
+// continuesSchedule reports whether t is a later time of the schedule of some samples. Intervals have whole seconds, and another
 // target with the same origin has other milliseconds.
-func endAtTakeover(points []aggregate.Point, t int64, lookback time.Duration) []aggregate.Point {
-	isRepeated := func(i int) bool { // The node has done that to keep a sample within the lookback.
-		return i > 0 && points[i].T-points[i-1].T == lookback.Milliseconds() && points[i].V == points[i-1].V
+func continuesSchedule(samples []aggregate.Point, t int64) bool {
+	if len(samples) == 0 {
+		return false
 	}
-	last := len(points) - 1
-	for points[last].T >= t && isRepeated(last) {
-		last--
-	}
-	if distance := t - points[last].T; distance <= 0 || distance%1000 != 0 {
-		return points
-	}
-	return append(points[:last+1], aggregate.Stale(t))
+	distance := t - samples[len(samples)-1].T
+	return distance > 0 && distance%1000 == 0
 }

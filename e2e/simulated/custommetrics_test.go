@@ -145,7 +145,7 @@ func TestCustomMetrics(t *testing.T) {
 
 			{"shop/pods/app=web/hit_ratio", "error: hit_ratio is NaN for the pod web-0, .*"},
 			{"shop/pods/app=web/huge", "error: huge is 1e.300 .*"},
-			{"shop/pods/app=web/queue_lenght", `error: no target or recording rule .* did you mean queue_length\?`},
+			{"shop/pods/app=web/queue_lxngth", `error: no target or recording rule .* did you mean queue_length\?`},
 			{"shop/pods/app=web/http_requests_total", "error: .* did you mean http_requests.*"},
 			{"shop/pods/app=web/http_requests code=500", `error: there is no series http_requests_total.code="500",.* in the last 2m`},
 			{"shop/pods/app=cart/http_requests", `error: no running pod .* "app=cart"`},

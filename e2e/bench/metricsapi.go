@@ -82,11 +82,7 @@ func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Du
 
 // listAll lists all nodes and all pods as JSON. Besides the share minListed, it requires minNodes nodes.
 func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod, minNodes int) error {
-	header := http.Header{
-		"Accept":         {"application/json"},
-		"X-Remote-User":  {"system:serviceaccount:kube-system:horizontal-pod-autoscaler"},
-		"X-Remote-Group": {"system:serviceaccounts", "system:authenticated"},
-	}
+	header := autoscalerHeader()
 	for _, list := range []struct {
 		resource string
 		want     int
@@ -102,4 +98,13 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 		}
 	}
 	return nil
+}
+
+// autoscalerHeader returns that of a request which the API server forwards for the controller of autoscalers.
+func autoscalerHeader() http.Header {
+	return http.Header{
+		"Accept":         {"application/json"},
+		"X-Remote-User":  {"system:serviceaccount:kube-system:horizontal-pod-autoscaler"},
+		"X-Remote-Group": {"system:serviceaccounts", "system:authenticated"},
+	}
 }

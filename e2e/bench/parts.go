@@ -40,6 +40,7 @@ var stages = []stage{
 	{{name: "alerts-100", run: func(b *bench, ctx context.Context) error { return b.measureAlerts(ctx, 100) }}},
 	{{name: "alerts", peers: []peer{prometheusServer}, run: func(b *bench, ctx context.Context) error { return b.compareAlerts(ctx, b.alertsNodes) }}},
 	{{name: "alerts-5000", run: func(b *bench, ctx context.Context) error { return b.measureAlerts(ctx, 5000) }}},
+	{{name: "autoscalers", run: (*bench).measureAutoscalers}},
 	{{name: "two-weeks", peers: []peer{prometheusServer}, run: (*bench).measureTwoWeeks}},
 	{{name: "departed", run: (*bench).measureDeparted}},
 	{{name: "scraping-disk", peers: []peer{prometheusServer}, run: (*bench).measureScrapingDisk}},

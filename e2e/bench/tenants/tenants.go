@@ -45,6 +45,17 @@ func newApplication(i int) application {
 	return a
 }
 
+// AutoscalerPath returns the request of the i-th autoscaler, below a version of custom.metrics.k8s.io. A third use a gauge, and
+// the others a counter.
+func AutoscalerPath(i int) string {
+	a := newApplication(i % applications)
+	metric := "http_requests"
+	if i%3 == 0 {
+		metric = a.Backlog
+	}
+	return fmt.Sprintf("/namespaces/%s/pods/*/%s?labelSelector=app", a.Namespace, metric)
+}
+
 // Deployments returns the applications and the DaemonSet. Only the latter runs on the nodes of the reserve.
 func Deployments(nodes, reserve int) []virtual.Deployment {
 	shipper := virtual.Deployment{

@@ -13,10 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// shortGap is the longest loss of a node's series that the series around it describe, in seconds. In a longer one,
-// a target may have come and gone.
-const shortGap = 2 * 60
-
 // catchUpWithin is how long a new agent takes to begin its overdue scrapes, in seconds. It spreads them over two.
 const catchUpWithin = 3
 
@@ -288,74 +284,6 @@ func (n *nodeScrapes) unrecorded(presumed period.Set) period.Set {
 }
 
 func (n *nodeScrapes) wasOff() period.Set { return n.from.sources.Disabled(string(labelled.Scrape)) }
-
-// undescribed returns the time of the operation whose series were not served, and in which the node may have had any target.
-func (n *nodeScrapes) undescribed() period.Set {
-	p := n.operation.Period()
-	p.To = min(p.To, time.Now().Unix()+1)
-	around := period.Period{From: p.From - shortGap, To: min(p.To+shortGap, time.Now().Unix()+1)}
-	unserved := n.from.sources.Recorded(around).Intersect(n.gaps).Subtract(n.down).Subtract(n.wasOff())
-	if n.report == nil {
-		unserved = unserved.Union(n.from.sources.Needed(p).Subtract(n.Complete).Subtract(n.down))
-	} else {
-		unserved = slices.DeleteFunc(unserved, func(q period.Period) bool { return q.To-q.From <= shortGap })
-	}
-	return unserved.Within(p).Subtract(period.Set{n.remembered})
-}
-
-// keepUndescribed removes from the coverage what concerns no selected target. lacksTargets is set if any is absent.
-func (n *nodeScrapes) keepUndescribed(lacksTargets bool) {
-	c, undescribed := n.covered, n.undescribed()
-	var lost []coverage.Absence
-	for _, a := range c.Lost {
-		switch {
-		case a.Why == coverage.Expired, a.Why == coverage.WrongClock && n.mayHaveTargets(period.Period{From: a.From, To: a.To}):
-			lost = append(lost, a)
-		case a.Why != coverage.WrongClock:
-			lost = appendWithin(lost, a, undescribed)
-		}
-	}
-	c.Lost = lost
-	var uncollected []coverage.Absence
-	for _, a := range c.Uncollected {
-		uncollected = appendWithin(uncollected, a, undescribed)
-	}
-	c.Uncollected = uncollected
-	if len(c.Missing) == 0 {
-		return
-	}
-	m := c.Missing[0]
-	// A holder's report is exact, however the request to the node has failed. A dying node may reset its connections.
-	requestFailed := n.report == nil && !isOutage(m.Outcome)
-	remains := len(undescribed) > 0 || lacksTargets && requestFailed
-	if m.WrongClock {
-		remains = n.mayHaveTargets(n.operation.Period())
-	}
-	if !remains {
-		c.Missing = nil
-		c.Answered++
-	}
-}
-
-// mayHaveTargets reports whether the node may have had a selected target in a period.
-func (n *nodeScrapes) mayHaveTargets(p period.Period) bool {
-	if n.remembered.Empty() || p.From < n.remembered.From {
-		return true
-	}
-	return slices.ContainsFunc(n.recent, func(t history.Target) bool {
-		m, selected := n.operation.MissOf(t.Outline)
-		return selected && t.To > p.From && n.mayHaveSeries(n.operation, &m)
-	})
-}
-
-// appendWithin appends the parts of an absence that lie in some time.
-func appendWithin(all []coverage.Absence, a coverage.Absence, within period.Set) []coverage.Absence {
-	for _, p := range within.Within(period.Period{From: a.From, To: a.To}) {
-		a.From, a.To = p.From, p.To
-		all = append(all, a)
-	}
-	return all
-}
 
 // isOutage reports whether an outcome suggests that the agent is down, rather than that the request has failed.
 func isOutage(o coverage.Outcome) bool {

@@ -18,9 +18,12 @@ import (
 
 // The labels with which relabelling changes a target.
 const (
-	addressLabel, schemeLabel, pathLabel = prommodel.AddressLabel, prommodel.SchemeLabel, prommodel.MetricsPathLabel
-	intervalLabel, timeoutLabel          = prommodel.ScrapeIntervalLabel, prommodel.ScrapeTimeoutLabel
-	paramPrefix                          = prommodel.ParamLabelPrefix
+	addressLabel  = prommodel.AddressLabel
+	schemeLabel   = prommodel.SchemeLabel
+	pathLabel     = prommodel.MetricsPathLabel
+	intervalLabel = prommodel.ScrapeIntervalLabel
+	timeoutLabel  = prommodel.ScrapeTimeoutLabel
+	paramPrefix   = prommodel.ParamLabelPrefix
 )
 
 // defaultLabels returns the labels that the pool's settings give a target at an address.

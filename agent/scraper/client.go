@@ -111,7 +111,7 @@ func fetch(ctx context.Context, client *http.Client, s *settings, authorization 
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("the target returned the HTTP status %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return fmt.Errorf("the scrape returned the HTTP status %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
 	encoding := strings.ToLower(resp.Header.Get("Content-Encoding"))
 	if !slices.Contains([]string{"", "identity", "gzip"}, encoding) {
@@ -122,7 +122,7 @@ func fetch(ctx context.Context, client *http.Client, s *settings, authorization 
 	err = read(response{body: limitBody(resp.Body, &s.labeler), openMetrics: openMetrics, compressed: encoding == "gzip"})
 	// Some servers return metrics with any type, so it is no error by itself.
 	if err != nil && (mediaType == "text/html" || mediaType == "application/json") {
-		return fmt.Errorf("the target returned %s; check the path and the port: %w", mediaType, err)
+		return fmt.Errorf("the scrape returned %s; check the path and the port: %w", mediaType, err)
 	}
 	return err
 }

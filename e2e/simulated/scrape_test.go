@@ -81,7 +81,7 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 		c.wantResponse(ok, `"podMonitor/shop/web/0"`, "/api/v1/scrape_pools")
 		for _, want := range []string{
 			`"health":"up"`, `{"metric":"http_request_duration_seconds_bucket","series":3}`,
-			`"lastError":"the target returned text/html; check the path and the port`,
+			`"lastError":"the scrape returned text/html; check the path and the port`,
 			`pod shop/a and 2 others: no container declares the port \"metrics\"; they have http (8080)`,
 		} {
 			c.wantResponse(ok, want, "/api/v1/targets", "namespace", "shop")

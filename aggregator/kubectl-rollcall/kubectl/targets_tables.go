@@ -116,7 +116,6 @@ func (r *targetReport) targetTable() table {
 			note := one.note()
 			if p.Kind == monitor.Probe { // The row has the name of the site, but the agent scrapes the prober.
 				state = "prober " + state
-				note = strings.Replace(note, "the target returned", "the prober returned", 1)
 			}
 			if !r.wide && (r.detailed || one.Health == targets.HealthDown) { // A URL is too long for a column.
 				note = strings.TrimSuffix(one.URL+": "+note, ": ")

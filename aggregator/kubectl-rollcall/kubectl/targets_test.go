@@ -75,11 +75,11 @@ func TestStateOfAProbeIsThatOfItsProber(t *testing.T) {
 		"monitors":[{"scrapePool":"a","kind":"Probe","name":"a","targets":1},{"scrapePool":"b","kind":"Probe","name":"b","targets":1}],
 		"activeTargets":[
 			{"scrapePool":"a","labels":{"instance":"shop.test"},"health":"up"},
-			{"scrapePool":"b","labels":{"instance":"shop.test"},"health":"down","lastError":"the target returned the HTTP status 400"}]}}`
+			{"scrapePool":"b","labels":{"instance":"shop.test"},"health":"down","lastError":"the scrape returned the HTTP status 400"}]}}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, response) }))
 	defer server.Close()
 	for line, counts := range map[string]map[string]int{
-		"targets":         {"prober down": 1, "the prober returned": 1, "prober up": 0, "probe_success": 1},
+		"targets":         {"prober down": 1, "the scrape returned": 1, "prober up": 0, "probe_success": 1},
 		"targets probe/a": {"prober up": 1, "probe_success": 1},
 		"targets -o csv":  {"prober": 0},
 	} {

@@ -306,11 +306,10 @@ export class TargetsView {
     if (health === 'up') facts.push(count(series, 'series', 'series'));
     const state = health === 'unknown' && !lastError ? 'not scraped yet' : health;
     const history = this.queryURL(selector('up', [target], ['namespace', 'job', 'instance']));
-    const error = isOfProbe(target) ? lastError?.replace('the target returned', 'it returned') : lastError;
     return h('div', { class: 'target' },
       isOfProbe(target) ? 'The prober for ' : '',
       pod.name ? h('a', { href: this.page.link('pod', pod.namespace, pod.name), 'data-key': key }, pod.name) : target.labels.instance,
-      ' is ', h('span', { class: health === 'down' ? 'bad' : null }, state), error ? `: ${error}` : '',
+      ' is ', h('span', { class: health === 'down' ? 'bad' : null }, state), lastError ? `: ${lastError}` : '',
       notes.map(note => h('p', { class: 'warm' }, sentence(note))),
       h('span', { class: 'message' }, h('code', {}, scrapeUrl), `, ${facts.join(', ')}. `,
         h('a', { href: history, 'data-key': `${key} up` }, 'History')));

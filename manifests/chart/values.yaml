@@ -317,7 +317,7 @@ customMetrics: &customMetrics
 
 # An Ingress for the page and the API, which require a Kubernetes token. See docs/ingress.md.
 ingress: &ingress
-  # Create the Ingress. It needs metricsApi.enabled.
+  # Create the Ingress. It needs metricsApi or customMetrics.
   enabled: false
   # The host name, such as rollcall.example.com.
   host: ""
@@ -333,7 +333,7 @@ ingress: &ingress
 
 # The same with the Gateway API, version 1.4 or later. See docs/ingress.md.
 httpRoute: &httpRoute
-  # Create an HTTPRoute and a BackendTLSPolicy. They need metricsApi.enabled.
+  # Create an HTTPRoute and a BackendTLSPolicy. They need metricsApi or customMetrics.
   enabled: false
   # The host name, such as rollcall.example.com.
   host: ""

@@ -149,7 +149,7 @@ func TestCustomMetrics(t *testing.T) {
 			{"shop/pods/app=web/http_requests_total", "error: .* did you mean http_requests.*"},
 			{"shop/pods/app=web/http_requests code=500", `error: there is no series http_requests_total.code="500",.* in the last 2m`},
 			{"shop/pods/app=cart/http_requests", `error: no running pod .* "app=cart"`},
-			{"blog/pods/app=web/http_requests", "error: the pod web-0 has no target, .*"},
+			{"blog/pods/app=web/http_requests", "error: the pod web-0 has no target: .*"},
 			{"shop/pods/app=web/queue_length size>1", "error: .* cannot compare numbers.*"},
 			{"shop/services/app=web/queue_length", "error: only pods .*"},
 			{"/nodes/node-1/cpu_usage", "error: .* only for one namespace .*"},
@@ -192,8 +192,9 @@ func TestCustomMetricsOmitAFailingTarget(t *testing.T) {
 		c.wantCustom("shop/services/web/queue_length", "Service 14")
 		starting.serves(worker)
 		c.wait(time.Minute)
-		c.wantCustom("shop/pods/web-2/http_requests", "error: .* too new to fill the window.*")
-		c.wantCustom("/namespaces/shop/http_requests", "Namespace .*")
+		c.wantCustom("shop/pods/web-2/http_requests", "Pod 2")
+		c.wantCustom("shop/pods/web-2/latency:p50", "error: .* too new to fill the window.*")
+		c.wantCustom("/namespaces/shop/http_requests", "Namespace 6")
 		c.wait(time.Minute)
 		c.wantCustom("shop/pods/web-2/http_requests", "Pod 2")
 
@@ -204,6 +205,7 @@ func TestCustomMetricsOmitAFailingTarget(t *testing.T) {
 		for range 20 {
 			c.wait(2 * time.Second)
 			c.wantCustom("shop/services/web/queue_length", "Service 21|error: .* web-3 has not been scraped yet")
+			c.wantCustom("shop/pods/web-3/queue_length", "Pod 7|error: the pod web-3 has not been scraped yet")
 		}
 		c.wantCustom("shop/services/web/queue_length", "Service 21")
 
@@ -234,11 +236,31 @@ func TestCustomMetricsWhileNodesFail(t *testing.T) {
 		c.powerOff("node-2")
 		c.watchRates(50 * time.Second)
 		c.setReady("node-2", core.ConditionUnknown)
-		c.watchRates(time.Minute)
+		c.watchRates(10 * time.Second)
 		c.wantWorkers("web-0=V")
 		c.edit("shop/web-1", func(p *core.Pod) { p.Status.Conditions = nil })
-		c.wait(time.Minute)
+		c.wait(2 * time.Second)
 		c.wantCustom("shop/services/web/queue_length", "Service 7")
+	})
+}
+
+func TestCustomMetricsAreNeverLowWhenScrapingBegins(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		for i, node := range []string{"node-1", "node-2", "node-3"} {
+			c.deployWorker(node, "blog", fmt.Sprint("web-", i))
+		}
+		c.advance(400)
+		c.monitor("blog", "web", `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		for range 35 {
+			c.wait(2 * time.Second)
+			c.wantCustom("/namespaces/blog/http_requests", "Namespace 6|error: .*")
+			c.wantCustom("blog/pods/app=web/http_requests", "(web-.=2 ?)+|error: .*")
+		}
+		for range 20 {
+			c.wait(5 * time.Second)
+			c.wantCustom("/namespaces/blog/http_requests", "Namespace 6")
+		}
 	})
 }
 

@@ -39,8 +39,7 @@ func (r *request) explain(ctx context.Context, found *reading) error {
 			causes = append(causes, r.gapOfTarget(all[i], "is down").why)
 		}
 		if len(all) == 0 {
-			const noTarget = "the pod %s has no target, or awaits its first scrape: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape"
-			causes = append(causes, fmt.Sprintf(noTarget, r.selected[0].Name))
+			causes = append(causes, r.describeUnscraped(r.selected[0]))
 		}
 	}
 	if len(r.knownMeanings()) == 0 {
@@ -68,6 +67,18 @@ func (r *request) firstGap(found *reading) *gap {
 		}
 	}
 	return nil
+}
+
+// describeUnscraped describes a pod without any scrape.
+func (r *request) describeUnscraped(pod *pods.Pod) string {
+	recent, _ := r.Targets.Recent(pod.Node)
+	for _, t := range recent {
+		isOfPod := t.Labels.Get(model.NamespaceLabel) == r.namespace && t.Labels.Get(model.PodLabel) == pod.Name
+		if isOfPod && t.To > r.time.Unix() {
+			return fmt.Sprintf("the pod %s has not been scraped yet", pod.Name)
+		}
+	}
+	return fmt.Sprintf("the pod %s has no target: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape", pod.Name)
 }
 
 // describeUnknown describes a metric that does not exist.

@@ -22,8 +22,13 @@ type target struct {
 	// isUp is the result of the last scrape. wasUp is set if any has succeeded within [Config.Window].
 	isUp, wasUp bool
 	// A rate is too low if its window begins without samples, but is right across later failures. beganDown is set if the
-	// first scrape of the window failed, and isNew if the target first responded after a quarter of it.
-	beganDown, isNew bool
+	// first scrape of the window failed.
+	beganDown bool
+	// age is the time since the target first responded, if that is short. scrapes counts those since then.
+	age     time.Duration
+	scrapes int
+	// hasElder is set if any target of its source was scraped before the window.
+	hasElder bool
 }
 
 // readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
@@ -36,19 +41,28 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	}
 	defer result.Close()
 	ago := func(d time.Duration) int64 { return r.time.Add(-d).UnixMilli() }
+	hasElder := map[routing.Source]bool{}
 	for _, series := range result.Value.(engine.Matrix) {
 		ups := scrapes(series.Floats).withoutStart(ago(length))
+		source := routing.SourceOf(series.Metric)
+		if ups[0].T <= ago(window) {
+			hasElder[source] = true
+		}
 		last := ups[len(ups)-1]
 		if hasEnded := len(ups) > 1 && last.T+ups.interval() < ago(targets.MaxTimeout); hasEnded {
 			continue
 		}
-		t := target{Source: routing.SourceOf(series.Metric), pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
+		t := target{Source: source, pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
+		t.age = r.time.Sub(time.UnixMilli(ups[0].T))
+		t.scrapes = len(ups)
 		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
 		if inWindow := ups.after(ago(window)); len(inWindow) > 0 {
 			t.beganDown = !hasSucceeded(inWindow[0])
-			t.isNew = ups[0].T > ago(window*3/4)
 		}
 		all = append(all, t)
+	}
+	for i := range all {
+		all[i].hasElder = hasElder[all[i].Source]
 	}
 	return withoutSpares(all), nil
 }

@@ -77,7 +77,7 @@ func (r *request) selectObjects(selector kubelabels.Selector) error {
 	case r.resource == podResource:
 		names := r.selectPods(selector)
 		if len(names) == 0 {
-			return query.Errorf(query.NotFound, "no running pod in the namespace %s matches %q", r.namespace, cmp.Or(r.name, selector.String()))
+			return query.Errorf(query.NotFound, "no running pod in the namespace %s matches %q", r.namespace, cmp.Or(r.name, selector.String(), "*"))
 		}
 		if len(names) <= maxListedPods {
 			named = oneOf(r.label, names...)
@@ -87,7 +87,10 @@ func (r *request) selectObjects(selector kubelabels.Selector) error {
 	case r.name != "":
 		named = oneOf(r.label, r.name)
 	}
-	r.objects = model.Matchers{oneOf(model.NamespaceLabel, r.namespace), named}
+	r.objects = model.Matchers{oneOf(model.NamespaceLabel, r.namespace)}
+	if r.resource != namespaceResource || r.name != r.namespace {
+		r.objects = append(r.objects, named)
+	}
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -79,6 +80,7 @@ func (r *request) checkSources(ctx context.Context, found *reading) error {
 	if err != nil {
 		return err
 	}
+	var young []target
 	for _, t := range all {
 		if !found.sources.has(t.Source) || !found.isLocal && !r.isInService(t) {
 			continue
@@ -88,21 +90,34 @@ func (r *request) checkSources(ctx context.Context, found *reading) error {
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is down"))
 		case t.beganDown:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "was down at the start of the window"))
-		case t.isNew && found.isLocal: // In the sum of several pods, the rates of the earlier ones make up for it.
-			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
+		case t.age < found.window:
+			young = append(young, t)
 		}
 	}
-	if r.selected == nil && found.window == 0 {
+	lacksElders := slices.ContainsFunc(young, func(t target) bool { return !t.hasElder })
+	if r.selected == nil && (found.window == 0 || lacksElders) {
 		found.gaps = append(found.gaps, r.unscraped(found.sources, all)...)
 	}
-	return nil
+	return r.correctYoung(ctx, found, young)
 }
 
 // isInService reports whether a target counts towards a sum. A pod that is starting, or has long failed, has no share of the
-// work. One that has just become unready may be overloaded.
+// work. One that has just become unready may be overloaded, unless its node is down.
 func (r *request) isInService(t target) bool {
+	if t.pod == "" {
+		return true
+	}
 	pod, ok := r.Pods.Get(t.Namespace, t.pod)
-	return t.pod == "" || ok && !pod.Deleting && (pod.Ready || t.wasUp)
+	if !ok || pod.Deleting {
+		return false
+	}
+	return pod.Ready || t.wasUp && !r.isDown(pod.Node)
+}
+
+// isDown reports whether Kubernetes reports a node as down.
+func (r *request) isDown(node string) bool {
+	now := period.Period{From: r.time.Unix(), To: r.time.Unix() + 1}
+	return len(r.Targets.Read(now).Down[node].Within(now)) > 0
 }
 
 // unscraped returns a gap for each ready pod of the namespace that awaits its first scrape. In a rollout, the gauges of its

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"net/http"
+	"strings"
 	"time"
 
 	"k8s.io/klog/v2"
@@ -33,7 +35,7 @@ func (l libraries) Enabled(ctx context.Context, level slog.Level) bool {
 
 func (l libraries) Handle(ctx context.Context, r slog.Record) error {
 	level := slog.LevelDebug
-	if r.Level >= slog.LevelError {
+	if r.Level >= slog.LevelError && !isOfDisconnect(r) {
 		if skipped, ok := l.rarely.Allow("error"); ok {
 			level = slog.LevelWarn
 			if skipped > 0 {
@@ -46,6 +48,19 @@ func (l libraries) Handle(ctx context.Context, r slog.Record) error {
 	}
 	r.Level = level
 	return l.to.Handle(ctx, r)
+}
+
+// isOfDisconnect reports whether a record only shows that a client has left. API servers do not read the responses with which
+// they check that an API is available.
+func isOfDisconnect(r slog.Record) bool {
+	found := r.Message == "Timeout or abort while handling" || r.Message == "Post-timeout activity"
+	for a := range r.Attrs {
+		if a.Key == "err" {
+			text := a.Value.String()
+			found = found || strings.HasSuffix(text, "http2: stream closed") || strings.HasSuffix(text, http.ErrHandlerTimeout.Error())
+		}
+	}
+	return found
 }
 
 func (l libraries) WithAttrs(attrs []slog.Attr) slog.Handler {

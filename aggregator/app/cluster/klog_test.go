@@ -14,6 +14,8 @@ func TestLogKubernetes(t *testing.T) {
 	for level, want := range map[slog.Level]int{slog.LevelInfo: errorsPerMinute, slog.LevelDebug: 2 * errorsPerMinute} {
 		var out strings.Builder
 		LogKubernetes(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: level})))
+		klog.ErrorS(errors.New("unable to write a JSON response: http2: stream closed"), "Unhandled Error")
+		klog.ErrorS(nil, "Timeout or abort while handling")
 		for range 2 * errorsPerMinute {
 			klog.ErrorS(errors.New("bad token"), "Unable to authenticate the request")
 		}

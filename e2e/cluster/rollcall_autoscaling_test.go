@@ -111,6 +111,8 @@ func (m *market) awaitRollout() {
 
 func (m *market) scaleUpWhileNodeDies() {
 	doomed := m.c.Nodes[1]
+	stop := m.pollSteadyPod()
+	defer stop()
 	if err := doomed.PowerOff(); err != nil {
 		m.Fatal(err)
 	}
@@ -123,6 +125,9 @@ func (m *market) scaleUpWhileNodeDies() {
 		return err
 	})
 	m.awaitScale(allScalers(), 2, (lowLoad+highLoad)/2)
+	if served, refused := stop(); refused > 0 {
+		m.Errorf("%d of %d requests failed while an unrelated node died", refused, served+refused)
+	}
 	if err := doomed.PowerOn(m.Context()); err != nil {
 		m.Fatal(err)
 	}
@@ -183,10 +188,14 @@ func (m *market) scaleDownDuringUpgrade() {
 	m.believed(m.c.Nodes...)
 	m.setFirstPods("/load", lowLoad)
 	m.setFirstPods("/status", http.StatusOK)
-	began := time.Now()
+	stop := m.pollSteadyPod()
+	defer stop()
 	m.helmUpgrade("--reuse-values --set image.tag=" + newTag)
 	m.awaitRollout()
-	m.Logf("the upgrade lasted from %s to %s", began.Format(time.TimeOnly), time.Now().Format(time.TimeOnly))
+	// A request may fail while the pod's own agent restarts.
+	if served, _ := stop(); served == 0 {
+		m.Error("all requests failed during the upgrade")
+	}
 	m.awaitScale(allScalers(), 1, lowLoad)
 }
 

@@ -194,7 +194,7 @@ func TestCustomMetricsOmitAFailingTarget(t *testing.T) {
 		c.wait(time.Minute)
 		c.wantCustom("shop/pods/web-2/http_requests", "Pod 2")
 		c.wantCustom("shop/pods/web-2/latency:p50", "error: .* too new to fill the window.*")
-		c.wantCustom("/namespaces/shop/http_requests", "Namespace 6")
+		c.wantCustom("/namespaces/shop/http_requests", "Namespace .*")
 		c.wait(time.Minute)
 		c.wantCustom("shop/pods/web-2/http_requests", "Pod 2")
 

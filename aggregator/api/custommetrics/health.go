@@ -27,7 +27,7 @@ type target struct {
 	// age is the time since the target first responded, if that is short. scrapes counts those since then.
 	age     time.Duration
 	scrapes int
-	// hasElder is set if any target of its source was scraped before the window.
+	// hasElder is set if any target of its source was scraped before the window, and has responded in it.
 	hasElder bool
 }
 
@@ -45,7 +45,7 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	for _, series := range result.Value.(engine.Matrix) {
 		ups := scrapes(series.Floats).withoutStart(ago(length))
 		source := routing.SourceOf(series.Metric)
-		if ups[0].T <= ago(window) {
+		if ups[0].T <= ago(window) && slices.ContainsFunc(ups.after(ago(window)), hasSucceeded) {
 			hasElder[source] = true
 		}
 		last := ups[len(ups)-1]

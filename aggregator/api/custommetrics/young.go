@@ -14,10 +14,12 @@ import (
 // correctYoung handles the targets that began within the window, whose rates are too low. That of a counter is then taken from the
 // last two scrapes. A recording rule cannot be corrected.
 func (r *request) correctYoung(ctx context.Context, found *reading, young []target) error {
+	if !found.isLocal { // In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
+		young = slices.DeleteFunc(young, func(t target) bool { return t.hasElder })
+	}
 	isRecorded := r.isRecorded(found.meaning)
 	for _, t := range young {
 		switch {
-		case !found.isLocal && t.hasElder: // In a sum, the rates of the earlier pods nearly make up for it.
 		case isRecorded && t.age < found.window*3/4:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
 		case t.scrapes < 2:
@@ -34,10 +36,11 @@ func (r *request) correctYoung(ctx context.Context, found *reading, young []targ
 		return err
 	}
 	defer result.Close()
+	found.gaps = append(found.gaps, r.gapsIn(result, found.meaning)...)
 	for _, sample := range result.Value.(engine.Vector) {
 		name := sample.Metric.Get(r.label)
 		if !found.isLocal || slices.ContainsFunc(young, func(t target) bool { return t.pod == name }) {
-			found.sums[name] = max(found.sums[name], sample.F) // Either may lack requests, but neither has too many.
+			found.sums[name] = max(found.sums[name], sample.F)
 		}
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/timeline"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/traffic"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/workloads"
@@ -31,6 +32,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -180,13 +182,20 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		throttled := throttling.Reader{Fleet: source}
 		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects}
 		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Search: alerting.leaks}
+		happened := timeline.Source{Fleet: source}
+		served := &traffic.Source{Workloads: objects, Revisions: objects, Trusted: append([]string{monitor.SystemNamespace}, cfg.Alerts.Rules.TrustedNamespaces...)}
+		var rollouts triage.Rollouts
+		if scraping != nil {
+			served.Store = traffic.Evaluated{Evaluator: evaluator.WithFleet(source)}
+			rollouts = &traffic.Rollouts{Policy: policy, Events: happened, Revisions: objects, Store: served.Store, Trusted: served.Trusted, Log: log}
+		}
 		return apiv1.New(apiv1.Config{
-			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects, Trends: growing,
+			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{
-				Fleet: source, Throttling: throttled, Leaks: growing, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+				Fleet: source, Throttling: throttled, Leaks: growing, Rollouts: rollouts, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
 				Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log,
 			},
-			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source}, Retention: inv.Retention,
+			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

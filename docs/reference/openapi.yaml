@@ -1639,6 +1639,8 @@ components:
         podsMissing:
           format: int64
           type: integer
+        regressed:
+          type: boolean
         requests:
           properties:
             cpu:
@@ -1840,6 +1842,38 @@ components:
                     format: int64
                     type: integer
                 type: object
+              traffic:
+                properties:
+                  count:
+                    format: int64
+                    type: integer
+                  cpuPerRequest:
+                    type: number
+                  errorRatio:
+                    type: number
+                  from:
+                    format: int64
+                    type: integer
+                  mean:
+                    type: number
+                  metric:
+                    type: string
+                  p95:
+                    type: number
+                  p95Bound:
+                    type: string
+                  perSecond:
+                    type: number
+                  to:
+                    format: int64
+                    type: integer
+                required:
+                - metric
+                - from
+                - to
+                - count
+                - perSecond
+                type: object
             required:
             - name
             - pods
@@ -1849,6 +1883,63 @@ components:
         revisionsNotListed:
           format: int64
           type: integer
+        traffic:
+          properties:
+            count:
+              format: int64
+              type: integer
+            cpuPerRequest:
+              type: number
+            errorRatio:
+              type: number
+            from:
+              format: int64
+              type: integer
+            mean:
+              type: number
+            metric:
+              type: string
+            p95:
+              type: number
+            p95Bound:
+              type: string
+            perSecond:
+              type: number
+            to:
+              format: int64
+              type: integer
+          required:
+          - metric
+          - from
+          - to
+          - count
+          - perSecond
+          type: object
+        trafficCharts:
+          items:
+            properties:
+              by:
+                type: string
+              figure:
+                type: string
+              metric:
+                type: string
+              query:
+                type: string
+              window:
+                format: int64
+                type: integer
+            required:
+            - figure
+            - metric
+            - query
+            - window
+            type: object
+          type: array
+        trafficNotes:
+          items:
+            type: string
+          type: array
         verdict:
           type: string
       required:
@@ -1937,6 +2028,10 @@ components:
         total:
           format: int64
           type: integer
+        trafficWarnings:
+          items:
+            type: string
+          type: array
         workloads:
           items:
             $ref: '#/components/schemas/Workload'

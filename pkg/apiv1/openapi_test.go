@@ -209,6 +209,7 @@ func schemas(t *testing.T) object {
 	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
+	workloads["properties"].(object)["trafficWarnings"] = array(text)
 	growing := schemaOf(reflect.TypeFor[GrowthList]())["properties"].(object)
 	growing["coverage"] = ref("Coverage")
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)

@@ -26,6 +26,8 @@ type WorkloadRequest struct {
 	Timeout  time.Duration
 	// LowerLimits allows recommendations that lower or add a memory limit.
 	LowerLimits bool
+	// NoTraffic saves the queries for [Traffic].
+	NoTraffic bool
 }
 
 // A WorkloadResult holds the sorted workloads and their coverage.
@@ -41,7 +43,9 @@ type WorkloadResult struct {
 	Rule string
 	// ThrottlingUnknown explains why the recommendations may not reflect throttling. It is empty if they do.
 	ThrottlingUnknown string
-	Coverage          coverage.Coverage
+	// TrafficWarnings describe what the traffic of the workloads lacks. Coverage does not.
+	TrafficWarnings []string
+	Coverage        coverage.Coverage
 }
 
 // Requested holds what the pods that have a node request together, and the part of that above their 95th percentile.
@@ -74,8 +78,13 @@ type Workload struct {
 	// Revisions lists the newest revisions, oldest first. NotListed counts the others.
 	Revisions []Revision `json:"revisions,omitempty"`
 	NotListed int        `json:"revisionsNotListed,omitempty"`
-	// Verdict is a sentence that compares the current revision with the previous one, if there is one.
+	// Verdict compares the current revision with the previous one, if there is one.
 	Verdict string `json:"verdict,omitempty"`
+	// Regressed is set if the current revision has clearly raised errors or latency.
+	Regressed bool `json:"regressed,omitempty"`
+	// TrafficCharts and TrafficNotes are set for a single workload. The notes are sentences on what its metrics do not show.
+	TrafficCharts []TrafficChart `json:"trafficCharts,omitempty"`
+	TrafficNotes  []string       `json:"trafficNotes,omitempty"`
 	// FitsNoNode is set if the requests of a pod, or those that it needs, exceed each current node.
 	FitsNoNode bool `json:"fitsNoNode,omitempty"`
 	// Notes are sentences about that and about the recommendation.
@@ -98,6 +107,8 @@ type WorkloadPods struct {
 	Requests   Amounts             `json:"requests,omitzero"`
 	Limits     Amounts             `json:"limits,omitzero"`
 	Containers []WorkloadContainer `json:"containers"`
+	// Traffic is nil without known metrics of requests, and in the list of all namespaces.
+	Traffic *Traffic `json:"traffic,omitempty"`
 }
 
 // A Revision summarizes the pods that were created from one template.

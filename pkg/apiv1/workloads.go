@@ -45,7 +45,11 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	q := WorkloadRequest{c.Param("namespace"), state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")}, p.from, p.to, p.timeout, lowerLimits}
+	asCSV := obs.Prefers(c.Request, "csv", "text/csv")
+	q := WorkloadRequest{
+		Namespace: c.Param("namespace"), Workload: state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")},
+		From: p.from, To: p.to, Timeout: p.timeout, LowerLimits: lowerLimits, NoTraffic: asCSV,
+	}
 	a, err := h.cfg.Workloads.Select(c.Request.Context(), q)
 	if err != nil {
 		writeError(c.Writer, err, nil)
@@ -64,7 +68,7 @@ func (h *handler) workloads(c *gin.Context) {
 	}
 	total := p.choice.chooseWorkloads(a)
 	c.Header("Vary", "Accept")
-	if obs.Prefers(c.Request, "csv", "text/csv") {
+	if asCSV {
 		defer h.begin(c, "text/csv; charset=utf-8")()
 		a.writeCSV(c)
 		return
@@ -78,7 +82,8 @@ func (h *handler) workloads(c *gin.Context) {
 		Unassigned int            `json:"podsUnassigned,omitempty"`
 		Rule       string         `json:"recommendationRule,omitempty"`
 		Throttling string         `json:"throttlingUnknown,omitempty"`
-	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown}, &a.Coverage)
+		Traffic    []string       `json:"trafficWarnings,omitempty"`
+	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown, a.TrafficWarnings}, &a.Coverage)
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {

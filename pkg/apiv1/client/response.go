@@ -23,6 +23,8 @@ type Response struct {
 	RecommendationRule string
 	// ThrottlingUnknown explains why they may not reflect throttling.
 	ThrottlingUnknown string
+	// TrafficWarnings describe what their traffic lacks.
+	TrafficWarnings []string
 	// Sum covers all workloads. It is nil if the aggregator is too old to compute it.
 	Sum *apiv1.Sum
 	// WorkloadSeconds and Oldest are those of [apiv1.Retention].
@@ -98,6 +100,11 @@ type Workload struct {
 	Notes      []string `json:"notes,omitempty"`
 	Patch      string   `json:"patch,omitempty"`
 	PodSpec    string   `json:"podSpec,omitempty"`
+
+	Regressed     bool                 `json:"regressed,omitempty"`
+	Traffic       *apiv1.Traffic       `json:"traffic,omitempty"`
+	TrafficCharts []apiv1.TrafficChart `json:"trafficCharts,omitempty"`
+	TrafficNotes  []string             `json:"trafficNotes,omitempty"`
 }
 
 // A Revision summarizes the pods that were created from one template. Its fields are those of [apiv1.Revision].
@@ -108,6 +115,7 @@ type Revision struct {
 	Last       int64               `json:"last,omitempty"`
 	Pods       int                 `json:"pods"`
 	Containers []WorkloadContainer `json:"containers"`
+	Traffic    *apiv1.Traffic      `json:"traffic,omitempty"`
 }
 
 // A WorkloadContainer holds the requests, limits and usage of a workload's

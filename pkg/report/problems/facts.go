@@ -40,17 +40,18 @@ type Facts struct {
 	Memory  []Memory
 	Volumes []Volume
 	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
-	Throttling []Throttling
-	Growing    []growth.Container
-	Shortages  []Shortage
-	Alerts     []Firing
+	Throttling  []Throttling
+	Growing     []growth.Container
+	Regressions []Regression
+	Shortages   []Shortage
+	Alerts      []Firing
 }
 
 // A Name identifies a pod or a claim.
 type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
-var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
+var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, badRollouts, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
 
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
 // the same problem share an entry.

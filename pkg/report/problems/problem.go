@@ -18,6 +18,8 @@ const (
 	NodeMissing Type = "node_missing"
 	// CrashLoop means that a container keeps ending and being restarted.
 	CrashLoop Type = "crash_loop"
+	// BadRollout means that a recent rollout has clearly raised errors or latency.
+	BadRollout Type = "bad_rollout"
 	// OOMKill means that a container was recently killed for lack of memory.
 	OOMKill Type = "oom_kill"
 	// CannotStart means that the kubelet cannot pull a container's image, or create the container.
@@ -41,7 +43,7 @@ const (
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert}
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, BadRollout, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert}
 
 // A Severity ranks a problem.
 type Severity string

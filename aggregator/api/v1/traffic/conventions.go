@@ -1,0 +1,144 @@
+package traffic
+
+import "slices"
+
+// The values of status labels. Only a fault of the server counts as an error, as in OpenTelemetry's semantic conventions.
+var (
+	httpCodes   = codes{known: `[1-5]..`, failed: `5..`} // also classes such as 5xx
+	httpClasses = codes{known: `[1-5]`, failed: `5`}
+	grpcNumbers = codes{known: `[0-9]+`, failed: `2|4|12|13|14|15`}
+	grpcNames   = codes{known: `[A-Z_]+`, failed: `UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS`}
+	grpcGoNames = codes{known: `[A-Za-z]+`, failed: `(?i)Unknown|Deadline_?Exceeded|Unimplemented|Internal|Unavailable|Data_?Loss`}
+	outcomes    = codes{known: `success|failure`, failed: `failure`}
+	errorTypes  = codes{known: `.+`, failed: `.+`}
+)
+
+// The endpoints of probes and scrapes, whose requests are left out.
+const (
+	httpProbes = `/(healthz?|livez|readyz?|metrics|health/.*)`
+	grpcProbes = `/?grpc.health.v1.Health(/.*)?`
+)
+
+// Prometheus' client libraries leave the labels to the application. A monitor may have renamed one that is called endpoint.
+var (
+	usualStatuses  = []status{{"code", httpCodes}, {"status", httpCodes}, {"status_code", httpCodes}, {"http_status", httpCodes}}
+	usualEndpoints = []string{"handler", "route", "path", "uri", "url_rule", "exported_endpoint", portLabel}
+)
+
+// conventions lists the known metrics. If several count the same requests, the first is used: an application's own have
+// more detail than those of its sidecar. Each comment names the source of the facts.
+var conventions = slices.Concat(
+	// open-telemetry/semantic-conventions: docs/http/http-metrics.md, docs/rpc/rpc-metrics.md, and their migration guides.
+	openTelemetry(convention{
+		duration:  "http.server.request.duration",
+		statuses:  []status{{"http.response.status_code", httpCodes}, {"error.type", errorTypes}},
+		endpoints: []string{"http.route"}, probes: httpProbes + `|/actuator/.*`,
+	}),
+	openTelemetry(convention{
+		duration: "http.server.duration", inMilliseconds: true,
+		statuses:  []status{{"http.status_code", httpCodes}},
+		endpoints: []string{"http.route", "http.target"}, probes: httpProbes,
+	}),
+	openTelemetry(convention{
+		duration:  "rpc.server.call.duration",
+		statuses:  []status{{"rpc.response.status_code", grpcNames}, {"rpc.status_code", grpcNames}},
+		endpoints: []string{"rpc.method"}, probes: grpcProbes,
+	}),
+	openTelemetry(convention{
+		duration: "rpc.server.duration", inMilliseconds: true,
+		statuses:  []status{{"rpc.grpc.status_code", grpcNumbers}},
+		endpoints: []string{"rpc.method", "rpc.service"}, probes: grpcProbes,
+	}),
+	// grpc/proposal: A66-otel-stats.md.
+	openTelemetry(convention{
+		duration:  "grpc.server.call.duration",
+		statuses:  []status{{"grpc.status", grpcNames}},
+		endpoints: []string{"grpc.method"}, probes: grpcProbes,
+	}),
+	[]convention{
+		{ // prometheus/client_golang: examples/middleware. Also prometheus-fastapi-instrumentator.
+			counter: "http_requests_total", duration: "http_request_duration_seconds", mayHavePrefix: true,
+			statuses: usualStatuses, endpoints: usualEndpoints, probes: httpProbes,
+		},
+		{ // express-prom-bundle, fastify-metrics, prometheus-net and, with a prefix, prometheus_flask_exporter.
+			duration: "http_request_duration_seconds", mayHavePrefix: true,
+			statuses: usualStatuses, endpoints: usualEndpoints, probes: httpProbes,
+		},
+		{ // starlette_exporter: middleware.py.
+			duration: "starlette_request_duration_seconds",
+			statuses: []status{{"status_code", httpCodes}}, endpoints: []string{"path"}, probes: httpProbes,
+		},
+		{ // django-prometheus: middleware.py.
+			counter: "django_http_responses_total_by_status_view_method_total", duration: "django_http_requests_latency_seconds_by_view_method",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"view"}, probes: "prometheus-django-metrics",
+		},
+		{ // prometheus/client_ruby: middleware/collector.rb.
+			counter: "http_server_requests_total", duration: "http_server_request_duration_seconds",
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"path"}, probes: httpProbes,
+		},
+		{ // Micrometer in Spring (DefaultServerRequestObservationConvention) and Quarkus.
+			duration: "http_server_requests_seconds",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"uri"}, probes: httpProbes + `|/actuator.*|/q/(health|metrics).*`,
+			bucketsHint: "In Spring Boot, set management.metrics.distribution.percentiles-histogram.http.server.requests=true.",
+		},
+		{ // Micrometer: MetricCollectingServerInterceptor.
+			duration: "grpc_server_processing_duration_seconds", where: selector{`methodType="UNARY"`},
+			statuses: []status{{"statusCode", grpcNames}}, endpoints: []string{"method", "exported_service", "service"}, probes: grpcProbes,
+		},
+		{ // Micrometer: DefaultGrpcServerObservationConvention.
+			duration: "grpc_server_seconds", where: selector{`rpc_type="UNARY"`},
+			statuses: []status{{"grpc_status_code", grpcNames}}, endpoints: []string{"rpc_method", "rpc_service"}, probes: grpcProbes,
+		},
+		{ // go-grpc-middleware: providers/prometheus. The duration of a stream is no latency.
+			counter: "grpc_server_handled_total", duration: "grpc_server_handling_seconds", where: selector{`grpc_type=~"unary|UNARY"`},
+			statuses: []status{{"grpc_code", grpcGoNames}}, endpoints: []string{"grpc_method", "grpc_service"}, probes: grpcProbes,
+		},
+		{ // istio.io: reference/config/metrics. The code 0 usually means that the client has left.
+			proxy: "Istio", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
+			where:    selector{`reporter="destination"`},
+			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
+		},
+		{ // The same, in ambient mode.
+			proxy: "Istio's waypoint", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
+			where:    selector{`reporter="waypoint"`},
+			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
+			backends: []backend{{"destination_workload_namespace", "destination_workload", "NAME"}},
+		},
+		{ // linkerd.io: reference/proxy-metrics. 4191 is the proxy's own port.
+			proxy: "Linkerd", counter: "response_total", duration: "response_latency_ms", inMilliseconds: true,
+			where:    selector{`direction="inbound"`, `target_port!="4191"`},
+			statuses: []status{{"classification", outcomes}, {"status_code", httpCodes}}, endpoints: []string{"route_name"}, probes: "probe",
+		},
+		{ // ingress-nginx: internal/ingress/metric/collectors/socket.go. Despite its help text, the duration is in seconds.
+			proxy: "ingress-nginx", counter: "nginx_ingress_controller_requests", duration: "nginx_ingress_controller_request_duration_seconds",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"ingress"},
+			backends: []backend{
+				{"namespace", "service", "NAME"},
+				{"exported_namespace", "exported_service", "NAME"},
+				{"exported_namespace", "service", "NAME"},
+			},
+		},
+		{ // traefik: pkg/middlewares/metrics. For gRPC, it reports an error whenever the status is in a trailer.
+			proxy: "Traefik", counter: "traefik_service_requests_total", duration: "traefik_service_request_duration_seconds",
+			where:    selector{`protocol="http"`},
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"exported_service", "service"},
+			backends: serviceBackends(`NAMESPACE-NAME-[^-]+@kubernetes(crd)?`),
+		},
+		{ // Kong: kong/plugins/prometheus/exporter.lua.
+			proxy: "Kong", counter: "kong_http_requests_total", duration: "kong_request_latency_ms", inMilliseconds: true,
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"route"},
+			backends: serviceBackends(`NAMESPACE[.]NAME[.][^.]+`),
+		},
+		{ // haproxy: addons/promex. It has only averages of durations.
+			proxy: "HAProxy", counter: "haproxy_backend_http_responses_total",
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"proxy"}, probes: "stats",
+			backends: []backend{{"", "proxy", `NAMESPACE_(svc_)?NAME_[^_]+`}},
+		},
+		{ // envoy: cluster_stats.rst, with the clusters of Contour and Envoy Gateway.
+			proxy: "Envoy", counter: "envoy_cluster_upstream_rq_xx", duration: "envoy_cluster_upstream_rq_time", inMilliseconds: true,
+			where:    selector{`envoy_cluster_name=~".+_.+_[0-9]+|httproute/.+"`},
+			statuses: []status{{"envoy_response_code_class", httpClasses}}, endpoints: []string{"envoy_cluster_name"},
+			backends: []backend{{"", "envoy_cluster_name", `NAMESPACE_NAME_[0-9]+|httproute/NAMESPACE/NAME/rule/.+`}},
+		},
+	},
+)

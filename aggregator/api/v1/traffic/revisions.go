@@ -1,0 +1,159 @@
+package traffic
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// These are in seconds.
+const (
+	// warmUp is the time after a rollout that does not count.
+	warmUp = 5 * 60
+	// sampleLength is the longest time that a revision's figures cover. Theirs are then close in time, and cheap to read.
+	sampleLength = 60 * 60
+	// minLength is the shortest time that holds two scrapes of most targets.
+	minLength = 2 * 60
+	// kubeletLag is the age that the newest sample of a container may have.
+	kubeletLag = 30
+	// maxOverlap is the time after which old pods no longer delay a judgement. They are then stuck, or the new ones are a canary.
+	maxOverlap = 30 * 60
+)
+
+// maxRevisions limits those that get figures. Each takes three queries.
+const maxRevisions = 5
+
+// A cohort is the part of a feed that describes one revision.
+type cohort struct {
+	feed     feed
+	workload *apiv1.Workload
+	revision *apiv1.Revision
+	// serving is the time that counts. It is empty if the revision's requests cannot be told from those of others.
+	serving period.Period
+	// sampled is the end of serving, as far as it has series. counts are those of that time.
+	sampled period.Period
+	counts  *counts
+}
+
+// newCohort prefers the last time in which a revision ran alone. It then had all the load, and its pods' names do not matter.
+func newCohort(f feed, w *apiv1.Workload, of *apiv1.Revision, isNewest bool) *cohort {
+	c := &cohort{feed: f, workload: w, revision: of, counts: new(counts)}
+	alone := period.Of(lifeOf(of))
+	for i := range w.Revisions {
+		if other := &w.Revisions[i]; other != of && other.Name != "" {
+			alone = alone.Subtract(period.Of(c.disturbedBy(other)))
+		}
+	}
+	for _, p := range alone {
+		if lengthOf(p) >= minLength && (!isNewest || p.To == of.Last) {
+			c.serving = p
+		}
+	}
+	if c.serving.Empty() && f.namesRevisions(w) {
+		c.serving = lifeOf(of)
+	}
+	if lengthOf(c.serving) >= warmUp+minLength {
+		c.serving.From += warmUp
+	}
+	return c
+}
+
+// disturbedBy returns the time in which the cohort does not count as alone because of another revision.
+func (c *cohort) disturbedBy(other *apiv1.Revision) period.Period {
+	life := lifeOf(other)
+	isRemnant := other.Pods > 0 && 4*other.Pods <= c.revision.Pods
+	isOlder := other.First < c.revision.First
+	if isOlder && (isRemnant || c.feed.namesRevisions(c.workload)) {
+		life.To = min(life.To, c.revision.First+maxOverlap)
+	}
+	return life
+}
+
+func lifeOf(r *apiv1.Revision) period.Period { return period.Period{From: r.First, To: r.Last} }
+
+func (c *cohort) has(owner string) bool {
+	return !c.feed.namesRevisions(c.workload) || strings.HasPrefix(owner, c.workload.Name+"-"+c.revision.Name+"-")
+}
+
+// readCohort sets the traffic of a revision, if it has any series.
+func (r *reader) readCohort(ctx context.Context, c *cohort) {
+	r.withoutLacks(func() { c.sampled = r.scrapedIn(ctx, c, lastOf(c.serving, sampleLength)) })
+	if c.sampled.Empty() {
+		return
+	}
+	t := r.tallies(ctx, c.feed, c.workload, c.sampled, 1)[0]
+	own := t.of(c.has)
+	if len(own) == 0 {
+		return
+	}
+	c.counts = sumOf(own)
+	c.revision.Traffic = c.counts.traffic(c.feed, c.sampled)
+	if c.feed.isOfPods() { // A proxy in front of them may see only some requests.
+		c.revision.Traffic.CPUPerRequest = known(r.cpuSeconds(ctx, c, t) / c.counts.requests)
+	}
+}
+
+// scrapedIn returns a period without the time before the workload's first series, as just after an installation.
+func (r *reader) scrapedIn(ctx context.Context, c *cohort, p period.Period) period.Period {
+	const precision = 30 // seconds
+	parts := int(lengthOf(p) / precision)
+	if parts < 1 {
+		return period.Period{}
+	}
+	present := aggregation("group", nil, c.feed.selector(c.workload, c.feed.endpoints).of(c.feed.requests()))
+	found := r.query(ctx, present, p, parts)
+	if len(found) == 0 {
+		return p
+	}
+	if points := found[0].Floats; len(points) < parts {
+		p.From = points[0].T / 1000
+	}
+	return p
+}
+
+// cpuSeconds returns those of the cohort's pods that are in a tally, or NaN if none has samples.
+func (r *reader) cpuSeconds(ctx context.Context, c *cohort, t tally) (sum float64) {
+	s := c.feed.scope.with(model.PodLabel, labels.MatchRegexp, podPattern(c.workload)).with(model.ContainerLabel, labels.MatchNotEqual, "")
+	text := aggregation("sum", []string{model.PodLabel}, s.over("increase", "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
+	// The kubelet's newest measurement is too old for increase to extrapolate it.
+	lag := min(kubeletLag, c.sampled.From-c.revision.First)
+	for _, series := range r.query(ctx, text, period.Period{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {
+		pod := series.Metric.Get(model.PodLabel)
+		if c.has(pod) && t[reporter{pod, pod}] != nil {
+			sum += series.Floats[0].F
+		}
+	}
+	return cmp.Or(sum, math.NaN())
+}
+
+// readRevisions reads the last revisions, up to some number, and returns the newest first.
+func (r *reader) readRevisions(ctx context.Context, f feed, w *apiv1.Workload, limit int) (all []*cohort) {
+	for i, revision := range lastRevisions(w, limit) {
+		c := newCohort(f, w, revision, i == 0)
+		r.readCohort(ctx, c)
+		all = append(all, c)
+	}
+	return all
+}
+
+func lastRevisions(w *apiv1.Workload, limit int) (all []*apiv1.Revision) {
+	i := slices.IndexFunc(w.Revisions, func(r apiv1.Revision) bool { return r.Current })
+	for i >= 0 && len(all) < limit {
+		all = append(all, &w.Revisions[i])
+		previous := w.Revisions[i].Previous
+		i = slices.IndexFunc(w.Revisions, func(r apiv1.Revision) bool { return r.Name != "" && r.Name == previous })
+	}
+	// Beside a canary, the old revision becomes the current one whenever it gets a new pod.
+	if len(all) > 1 && all[1].Pods > 0 && all[1].First > all[0].First {
+		all[0], all[1] = all[1], all[0]
+	}
+	return all
+}

@@ -187,11 +187,13 @@ func aggregator(t *testing.T) string {
 		"covered":1,"oomKills":2,"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368},"throttled":0.8}},
 		{"name":"proxy","role":"sidecar","p95":{"cpu":8},"covered":1,"recommended":{"requests":{"cpu":10}}}]`
 	const sum = `"sum":{"requests":{"cpu":300,"memory":805306368},"unused":{"cpu":267,"memory":402653184}},`
-	fixed(sum+`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},`+
+	fixed(sum+`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"traffic":{"to":300,"perSecond":0.2,"mean":0.004},"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},`+
 		workload+`}],`+partial, "workload", "workload/shop")
 	fixed(sum+fmt.Sprintf(`"workloads":[%s,"verdict":"A pod uses more.","patch":"spec:\n  template: {}\n","revisions":[
 		{"name":"qgwjms4hr9","first":%d,"containers":[{"name":"app","image":"example.com:5000/cart:v1","mean":{"cpu":5,"memory":90000000},"p95":{"cpu":6},"max":{"cpu":9,"memory":99000000}}]},
-		{"name":"5dc9c6f44c","current":true,"first":%d,"pods":3,"containers":[{"name":"app","image":"cart:v2","mean":{"cpu":10,"memory":120000000},"p95":{"cpu":11},
+		{"name":"5dc9c6f44c","current":true,"first":%d,"pods":3,
+		"traffic":{"metric":"http_requests_total","perSecond":75,"errorRatio":0.04,"mean":0.2,"p95":2.5,"p95Bound":">","cpuPerRequest":0.012},
+		"containers":[{"name":"app","image":"cart:v2","mean":{"cpu":10,"memory":120000000},"p95":{"cpu":11},
 		"max":{"cpu":250,"memory":150000000},"restarts":2,"oomKills":2}]}]}],"recommendationRule":"The rule.","throttlingUnknown":"the source cadvisor is off on 1 node",%s`,
 		workload, now.Unix()-24*3600, now.Unix()-12*3600, complete), "workload/shop/Deployment/cart")
 	fixed(sum+`"workloads":[{"namespace":"shop","kind":"Job","name":"report","podSpec":"containers: []\n"}],`+complete, "workload/shop/Job/report")

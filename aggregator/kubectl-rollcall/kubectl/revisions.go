@@ -18,6 +18,8 @@ type revisions struct {
 	*workloads
 	// Rule states how the recommendations are computed.
 	Rule string `json:"recommendationRule"`
+	// byRevision gives CSV a line for each container of each revision.
+	byRevision bool
 }
 
 // workloadKinds returns the kinds of the workloads that have a name.
@@ -66,17 +68,13 @@ func (r *revisions) tables() []table {
 	several := slices.ContainsFunc(w.Revisions, func(v client.Revision) bool { return len(v.Containers) > 1 })
 	past := table{title: fmt.Sprintf("The revisions of %s %s. * is current.", reference(state.Kind(w.Kind), w.Name), r.period.text(r.now)), columns: []column{
 		{title: "REVISION"}, {title: "CONTAINER", rank: when(several, 0)}, {title: "TAG", rank: 2}, {title: "FROM", rank: 1}, {title: "PODS", rank: 6},
-		{title: "CPU MEAN"}, {title: "P95", rank: 4}, {title: "CPU MAX", rank: 7}, {title: "MEM MEAN"}, {title: "MEM MAX", rank: 5},
+		{title: "CPU MEAN"}, {title: "CPU P95", rank: 4}, {title: "CPU MAX", rank: 7}, {title: "MEM MEAN"}, {title: "MEM MAX", rank: 5},
 		{title: "RESTARTS", rank: 3}, {title: "OOM KILLS", rank: 8}, {title: "IMAGE", rank: onlyWide},
 	}}
 	for _, v := range w.Revisions {
-		name := cmp.Or(v.Name, "unknown")
-		if v.Current {
-			name += "*"
-		}
 		for _, c := range v.Containers {
 			past.rows = append(past.rows, []string{
-				name, c.Name, tag(c.Image), clock(v.First, r.now), strconv.Itoa(v.Pods),
+				revisionName(v), c.Name, tag(c.Image), clock(v.First, r.now), strconv.Itoa(v.Pods),
 				millicores(c.Mean.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), mebibytes(c.Mean.Memory), mebibytes(c.Max.Memory),
 				strconv.Itoa(c.Restarts), strconv.Itoa(c.OOMKills), c.Image,
 			})
@@ -91,7 +89,42 @@ func (r *revisions) tables() []table {
 			[]string{c.Name, "cpu", millicores(c.Requests.CPU), millicores(to.Requests.CPU), millicores(c.Limits.CPU), millicores(to.Limits.CPU), "-"},
 			[]string{c.Name, "memory", mebibytes(c.Requests.Memory), mebibytes(to.Requests.Memory), mebibytes(c.Limits.Memory), mebibytes(to.Limits.Memory), strconv.Itoa(c.OOMKills)})
 	}
-	return []table{past, {title: w.Verdict}, advice}
+	return []table{past, revisionTraffic(w), {title: w.Verdict}, advice}
+}
+
+func revisionName(v client.Revision) string {
+	name := cmp.Or(v.Name, "unknown")
+	if v.Current {
+		return name + "*"
+	}
+	return name
+}
+
+func (r *revisions) records() [][]string {
+	if !r.byRevision {
+		return r.workloads.records()
+	}
+	rows := [][]string{{
+		"revision", "current", "first", "last", "pods", "container", "image", "restarts", "oomKills",
+		"cpuMean", "cpuP95", "cpuHighest", "memoryMean", "memoryP95", "memoryHighest",
+		"requestsPerSecond", "errorRatio", "latencyMean", "latencyP95", "latencyP95Bound", "cpuPerRequest",
+	}}
+	for _, w := range r.Items {
+		for _, v := range w.Revisions {
+			served := make([]string, 6)
+			if t := v.Traffic; t != nil {
+				served = []string{decimal(&t.PerSecond), decimal(t.ErrorRatio), decimal(t.Mean), decimal(t.P95), t.P95Bound, decimal(t.CPUPerRequest)}
+			}
+			for _, c := range v.Containers {
+				rows = append(rows, append([]string{
+					v.Name, strconv.FormatBool(v.Current), plain(&v.First), plain(&v.Last), strconv.Itoa(v.Pods),
+					c.Name, c.Image, strconv.Itoa(c.Restarts), strconv.Itoa(c.OOMKills),
+					plain(c.Mean.CPU), plain(c.P95.CPU), plain(c.Max.CPU), plain(c.Mean.Memory), plain(c.P95.Memory), plain(c.Max.Memory),
+				}, served...))
+			}
+		}
+	}
+	return rows
 }
 
 // tag returns the tag of an image, or else the start of its digest.
@@ -106,7 +139,7 @@ func (r *revisions) remarks() (lines []string) {
 		if w.RevisionsNotListed > 0 {
 			lines = append(lines, fmt.Sprintf("%d earlier revisions are not listed.", w.RevisionsNotListed))
 		}
-		lines = append(lines, w.Notes...)
+		lines = slices.Concat(lines, w.TrafficNotes, w.Notes)
 		for _, c := range w.Containers {
 			if c.Recommended == (client.Recommendation{}) {
 				lines = append(lines, fmt.Sprintf("There is too little data for a recommendation for %s.", c.Name))

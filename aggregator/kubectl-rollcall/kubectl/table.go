@@ -25,6 +25,8 @@ type table struct {
 	title   string
 	columns []column
 	rows    [][]string
+	// needsHeader omits the table for the scripts that use --no-headers, which would mistake its rows for those of another.
+	needsHeader bool
 }
 
 // A column describes one cell of each row.
@@ -33,6 +35,8 @@ type column struct {
 	// rank is 0 for a column that is always shown. The others are added while there is room, the lowest
 	// rank first. Columns of one rank are shown together or not at all.
 	rank int
+	// forScripts shows the column with --no-headers, whatever its rank.
+	forScripts bool
 	// text is set for a last column of sentences, which are wrapped.
 	text bool
 	// shorter has ever shorter forms of the column, each with a cell for each row. They are used before
@@ -70,7 +74,7 @@ type layout struct {
 // lines returns the header and the rows of a table, with aligned columns. It never shortens a name, so that
 // each can be copied into a command.
 func (l layout) lines(t table) (header string, rows []string) {
-	if len(t.rows) == 0 {
+	if len(t.rows) == 0 || t.needsHeader && l.bare {
 		return "", nil
 	}
 	t = l.shorten(t)
@@ -182,8 +186,13 @@ func (l layout) choose(columns []column, widths []int) (shown []int) {
 			shown = with
 		}
 	}
+	for i, c := range columns {
+		if c.forScripts && l.bare {
+			shown = append(shown, i)
+		}
+	}
 	slices.Sort(shown)
-	return shown
+	return slices.Compact(shown)
 }
 
 // span returns the width of some columns with their gaps.

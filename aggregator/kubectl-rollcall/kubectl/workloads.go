@@ -28,20 +28,26 @@ const minWorkloadPeriod = 24 * time.Hour
 // newWorkloads returns the command that compares containers' requests with their usage.
 func newWorkloads(o *options) *cobra.Command {
 	var p period
-	var sort string
-	var all, lowerLimits bool
+	var sort, by string
+	var all, lowerLimits, byRevision bool
 	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(1),
 		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets\n" +
 			"and so on with their usage. For 95 % of the samples, a pod used at most P95.\n" +
 			"NEW CPU and NEW MEM are the recommended requests. If the retention is longer\n" +
 			"than a day, --since defaults to the retention, up to 14d.\n\n" +
-			"With a name, show a workload's revisions and its recommendation. -o patch then\n" +
-			"prints the recommendation for kubectl patch.",
+			"With a name, show a workload's revisions, with their errors and latency, and its\n" +
+			"recommendation. -o patch then prints the recommendation for kubectl patch.",
 		ValidArgsFunction: o.completeWorkloads,
 		Example:           "  kubectl rollcall workloads -A --sort memory -o csv\n  kubectl rollcall workload deployment/cart -n shop",
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if err := cmp.Or(oneOf("sort", sort, workloadSorts), p.parse(o.now())); err != nil {
 				return err
+			}
+			if (by != "" || byRevision) && len(args) == 0 {
+				return errors.New("--by and --revisions need the name of a workload")
+			}
+			if by != "" && !slices.Contains(trafficSplits, by) {
+				return oneOf("by", by, trafficSplits)
 			}
 			var namespace string
 			if !all {
@@ -55,7 +61,9 @@ func newWorkloads(o *options) *cobra.Command {
 			explicit := c.Flags().Changed("since")
 			return o.showPeriod(c.Context(), &p, func(ctx context.Context, c *client.Client) (_ report, err error) {
 				var remark string
-				if !explicit {
+				if !explicit && by != "" { // The window of the rates grows with the period.
+					p.since = time.Hour
+				} else if !explicit {
 					p.since, remark, err = workloadPeriod(ctx, c)
 					if err != nil {
 						return nil, err
@@ -78,8 +86,12 @@ func newWorkloads(o *options) *cobra.Command {
 				covered := coverage{history: resp.Coverage}
 				r := &workloads{Since: obs.Duration(p.since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespace: namespace, period: p, now: o.now()}
 				r.Sum, r.ThrottlingUnknown, r.periodRemark = resp.Sum, resp.ThrottlingUnknown, remark
+				r.TrafficWarnings = resp.TrafficWarnings
+				if by != "" {
+					return readSplit(ctx, c, r, by)
+				}
 				if len(args) > 0 {
-					return &revisions{r, resp.RecommendationRule}, nil
+					return &revisions{r, resp.RecommendationRule, byRevision}, nil
 				}
 				r.order(sort)
 				return r, nil
@@ -89,6 +101,8 @@ func newWorkloads(o *options) *cobra.Command {
 	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
 	c.Flags().BoolVar(&lowerLimits, "lower-limits", false, "also recommend lower memory limits, and limits for containers without one")
+	c.Flags().StringVar(&by, "by", "", "split a workload's requests, errors and latency by endpoint, status, pod or revision")
+	c.Flags().BoolVar(&byRevision, "revisions", false, "with -o csv, print a workload's revisions instead of its recommendation")
 	return c
 }
 
@@ -116,6 +130,8 @@ type workloads struct {
 	Sum *apiv1.Sum `json:"sum,omitempty"`
 	// ThrottlingUnknown explains why the recommendations may not reflect throttling.
 	ThrottlingUnknown string `json:"throttlingUnknown,omitempty"`
+	// TrafficWarnings describe what the traffic of the items lacks.
+	TrafficWarnings []string `json:"trafficWarnings,omitempty"`
 	verdict
 
 	coverage coverage
@@ -176,6 +192,9 @@ func (r *workloads) caveats() (lines []string) {
 	if r.ThrottlingUnknown != "" {
 		lines = append(lines, "Throttling may hide a higher need for CPU: "+r.ThrottlingUnknown+".")
 	}
+	for _, warning := range r.TrafficWarnings {
+		lines = append(lines, "Some requests may be missing: "+warning+".")
+	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
 }
 
@@ -206,8 +225,8 @@ func (r *workloads) tables() []table {
 	}
 	t := table{columns: []column{
 		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "WORKLOAD"}, {title: "CONTAINER", rank: container}, {title: "PODS", rank: 5},
-		{title: "CPU REQ"}, {title: "P95"}, {title: "CPU MAX", rank: 6}, {title: "CPU LIMIT", rank: 7}, {title: "NEW CPU", rank: 1},
-		{title: "MEM REQ"}, {title: "P95"}, {title: "MEM MAX", rank: 3}, {title: "MEM LIMIT", rank: 3}, {title: "NEW MEM", rank: 1},
+		{title: "CPU REQ"}, {title: "CPU P95", rank: 1, forScripts: true}, {title: "CPU MAX", rank: 6}, {title: "CPU LIMIT", rank: 7}, {title: "NEW CPU", rank: withHeader},
+		{title: "MEM REQ"}, {title: "MEM P95", rank: 1, forScripts: true}, {title: "MEM MAX", rank: 3}, {title: "MEM LIMIT", rank: 3}, {title: "NEW MEM", rank: withHeader},
 		{title: "SAMPLES OF " + r.Since, rank: onlyWide}, {title: "OOM KILLS", rank: 8}, {title: "NEW CPU LIMIT", rank: 9}, {title: "NEW MEM LIMIT", rank: 9},
 	}}
 	for _, w := range r.Items {
@@ -221,7 +240,7 @@ func (r *workloads) tables() []table {
 			})
 		}
 	}
-	return []table{t, {title: r.total()}}
+	return []table{t, {title: r.total()}, workloadTraffic(r.Items)}
 }
 
 // total states what all the workloads request and leave unused.

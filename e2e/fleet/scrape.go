@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
@@ -132,14 +134,11 @@ func (s *applications) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 	fmt.Fprintf(w, durationMetadata, story.DurationMetric)
 	previous := ""
-	a.Metrics(now, func(metric string, value float64, pair ...string) {
+	a.Metrics(now, func(metric string, value float64, pairs ...string) {
 		if metric == story.RequestsMetric && previous != metric {
 			fmt.Fprintf(w, requestsMetadata, metric)
 		}
 		previous = metric
-		if len(pair) > 0 {
-			metric += fmt.Sprintf("{%s=%q}", pair[0], pair[1])
-		}
-		fmt.Fprintln(w, metric, value)
+		fmt.Fprintf(w, "%s%v %v\n", metric, labels.FromStrings(pairs...), value)
 	})
 }

@@ -72,8 +72,8 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 
 	// The scraper continues the series of the past.
 	now := time.Now().Unix() + 1
-	query(`count(count_over_time(http_requests_total{job="checkout"}[10m]))`, now, "6")
-	query(`count(count_over_time(http_request_duration_seconds_bucket{job="checkout"}[10m]))`, now, "24")
+	query(`count(count_over_time(http_requests_total{job="checkout"}[10m]))`, now, "18")
+	query(`count(count_over_time(http_request_duration_seconds_bucket{job="checkout"}[10m]))`, now, "72")
 	query(`sum(resets(http_requests_total[10m]))`, now, "0")
 	query(`min(count_over_time(http_requests_total[10m])) >= bool 39`, now, "1")
 }

@@ -12,8 +12,9 @@ const (
 	DurationMetric = "http_request_duration_seconds"
 )
 
-// A service describes the HTTP requests that each pod of a revision serves.
-type service struct {
+// A handler describes the HTTP requests that each pod of a revision serves at one path.
+type handler struct {
+	path string
 	// perSecond is the usual rate of requests, and failing the share of them that fail.
 	perSecond, failing float64
 	// median is that of the durations of the successful requests, in seconds. Their distribution is log-normal.
@@ -31,9 +32,9 @@ func buckets() []bucket {
 }
 
 // shareWithin returns the share of the successful requests that take at most some seconds.
-func (s service) shareWithin(seconds float64) float64 {
+func (h handler) shareWithin(seconds float64) float64 {
 	const sigma = 0.6 // The 99th percentile is four times the median.
-	return math.Erfc(-math.Log(seconds/s.median)/sigma/math.Sqrt2) / 2
+	return math.Erfc(-math.Log(seconds/h.median)/sigma/math.Sqrt2) / 2
 }
 
 // An Application is a pod that serves metrics. It is immutable.
@@ -45,6 +46,12 @@ type Application struct {
 	From, To int64
 
 	container *container
+	handlers  []handlerLoad
+}
+
+// A handlerLoad has the requests of one handler in one pod.
+type handlerLoad struct {
+	path string
 	// succeeded has the successful requests of each bucket alone. A load's cores are requests per second here.
 	succeeded []load
 	failed    load
@@ -53,7 +60,7 @@ type Application struct {
 // Applications returns the pods with metrics that the node ever has.
 func (n *Node) Applications() (all []*Application) {
 	for _, p := range n.pods {
-		if p.revision.service.perSecond > 0 {
+		if len(p.revision.handlers) > 0 {
 			all = append(all, p.application())
 		}
 	}
@@ -61,22 +68,30 @@ func (n *Node) Applications() (all []*Application) {
 }
 
 func (p *pod) application() *Application {
-	c, s := p.containers[0], p.revision.service
+	c := p.containers[0]
 	a := &Application{
 		PodRef: p.podRef(), Workload: p.workload.Name, Container: c.name, IP: p.ip(),
 		From: c.runs[0].start, To: min(p.stopped, p.evicted, p.deleted), container: c,
 	}
-	requests := func(share float64, name string) load {
-		return load{cores: share * s.perSecond, daily: c.load.daily, peak: c.load.peak, seed: hash(p.UID, name)}
-	}
-	a.failed = requests(s.failing, "failed")
-	below := 0.0
-	for _, b := range buckets() {
-		within := s.shareWithin(b.bound)
-		a.succeeded = append(a.succeeded, requests((1-s.failing)*(within-below), b.label))
-		below = within
+	for _, h := range p.revision.handlers {
+		a.handlers = append(a.handlers, p.loadOf(h))
 	}
 	return a
+}
+
+func (p *pod) loadOf(h handler) handlerLoad {
+	own := p.containers[0].load
+	requests := func(share float64, name string) load {
+		return load{cores: share * h.perSecond, daily: own.daily, peak: own.peak, seed: hash(p.UID, h.path, name)}
+	}
+	l := handlerLoad{path: h.path, failed: requests(h.failing, "failed")}
+	below := 0.0
+	for _, b := range buckets() {
+		within := h.shareWithin(b.bound)
+		l.succeeded = append(l.succeeded, requests((1-h.failing)*(within-below), b.label))
+		below = within
+	}
+	return l
 }
 
 // Listens reports whether the application accepts connections at t. A run that soon fails never does.
@@ -90,21 +105,32 @@ func (a *Application) Metrics(t int64, add AddFunc) {
 	start := a.container.runs[a.container.runAt(t)].start
 	// Each series is a sum of these counts, so that none ever falls.
 	count := func(l *load) float64 { return math.Floor(l.cpuSeconds(t) - l.cpuSeconds(start)) }
-	failed := count(&a.failed)
-	var total, seconds, below float64
+	totals := make([]float64, len(a.handlers))
+	for i, h := range a.handlers {
+		totals[i] = h.addDurations(count, add)
+	}
+	for i, h := range a.handlers {
+		failed := count(&h.failed)
+		add(RequestsMetric, totals[i]-failed, "code", "200", "handler", h.path)
+		add(RequestsMetric, failed, "code", "500", "handler", h.path)
+	}
+}
+
+// addDurations reports the histogram, and returns its count.
+func (h *handlerLoad) addDurations(count func(*load) float64, add AddFunc) (total float64) {
+	var seconds, below float64
 	for i, b := range buckets() {
-		n := count(&a.succeeded[i])
-		if i == len(a.succeeded)-1 { // A request fails by a timeout.
-			n += failed
+		n := count(&h.succeeded[i])
+		if i == len(h.succeeded)-1 { // A request fails by a timeout.
+			n += count(&h.failed)
 		}
 		total += n
 		seconds += n * (below + b.bound) / 2
 		below = b.bound
-		add(DurationMetric+"_bucket", total, "le", b.label)
+		add(DurationMetric+"_bucket", total, "handler", h.path, "le", b.label)
 	}
-	add(DurationMetric+"_bucket", total, "le", "+Inf")
-	add(DurationMetric+"_sum", seconds)
-	add(DurationMetric+"_count", total)
-	add(RequestsMetric, total-failed, "code", "200")
-	add(RequestsMetric, failed, "code", "500")
+	add(DurationMetric+"_bucket", total, "handler", h.path, "le", "+Inf")
+	add(DurationMetric+"_sum", seconds, "handler", h.path)
+	add(DurationMetric+"_count", total, "handler", h.path)
+	return total
 }

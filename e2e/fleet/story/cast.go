@@ -50,7 +50,7 @@ func (s *Story) addHealthy() {
 		template{"nginx", "1.29.0", size{0.05, 32 * mi}, size{0, 64 * mi}, s.serving(0.02, 18*mi)})
 	catalog := s.deploy(state.KindDeployment, "shop", "catalog", []int{3, 4},
 		template{"catalog", "v3.2.0", size{0.2, 768 * mi}, size{1, 1536 * mi}, s.serving(0.13, 620*mi)})
-	catalog.serve(service{perSecond: 60, failing: 0.0005, median: 0.03})
+	catalog.serve(handler{path: "/products", perSecond: 60, failing: 0.0005, median: 0.03})
 	kafka := s.deploy(state.KindStatefulSet, "data", "kafka", []int{2},
 		template{"kafka", "4.0.0", size{0.25, 2 * gi}, size{0, 3 * gi}, steady(0.14, 1700*mi)})
 	kafka.pods[0].volume = &volume{claim: "data-kafka-0", capacity: 100 * gi, used: 0.38, perDay: 0.002, at: s.Now}

@@ -66,22 +66,27 @@ func (s *Story) addLeak() {
 	s.report(w.pods[0], Incident{Name: "leak", At: killed, From: s.Begin, Summary: "cart leaks memory, and is killed at its limit every few hours."})
 }
 
-// addRollout replaces the pods of a Deployment in turn, with a version that needs twice the CPU, is slower, and
-// fails more often.
+// addRollout replaces the pods of a Deployment in turn, with a version that needs twice the CPU. One of its handlers
+// is slower, and fails more often.
 func (s *Story) addRollout() {
 	t := template{"checkout", "v1.41.0", size{0.25, 384 * mi}, size{1, 768 * mi}, steady(0.15, 290*mi)}
 	w := s.deploy(state.KindDeployment, "shop", "checkout", []int{1, 3, 3}, t)
-	w.serve(service{perSecond: 25, failing: 0.002, median: 0.06})
+	address := handler{path: "/address", perSecond: 7, failing: 0.002, median: 0.04}
+	order := handler{path: "/order", perSecond: 12, failing: 0.002, median: 0.06}
+	payment := handler{path: "/payment", perSecond: 6, failing: 0.002, median: 0.09}
+	w.serve(address, order, payment)
 	at := s.Now - 5*hour
 	t.version, t.load.cores = "v1.42.0", 2*t.load.cores
 	w.revise(at, t)
-	w.serve(service{perSecond: 25, failing: 0.04, median: 0.18})
+	payment.failing = 0.16
+	payment.median = 0.3
+	w.serve(address, order, payment)
 	for i, old := range w.pods {
 		created := at + int64(i)*3*slot
 		w.addPod(old.node, created)
 		old.stop(created+2*slot, created+3*slot)
 	}
-	s.report(w.pods[w.replicas], Incident{Name: "rollout", At: at, From: at, Summary: "checkout v1.42.0 uses twice the CPU of v1.41.0. Its requests take three times as long, and 4 % of them fail."})
+	s.report(w.pods[w.replicas], Incident{Name: "rollout", At: at, From: at, Summary: "checkout v1.42.0 uses twice the CPU of v1.41.0. Its endpoint /payment takes three times as long, and fails 4 % of all requests."})
 }
 
 // addNightlyJob adds a CronJob whose Jobs are deleted an hour after they finish.
@@ -112,7 +117,7 @@ func (s *Story) addCrashLoop() {
 	const maxBackoff, runs = 5 * minute, 2 * slot
 	p := s.deploy(state.KindDeployment, "shop", "mailer", []int{3},
 		template{"mailer", "v1.3.7", size{0.05, 128 * mi}, size{0, 256 * mi}, steady(0.02, 85*mi)}).pods[0]
-	p.workload.serve(service{perSecond: 2, failing: 0.001, median: 0.1})
+	p.workload.serve(handler{path: "/send", perSecond: 2, failing: 0.001, median: 0.1})
 	c, first := p.containers[0], s.Now-93*minute-slot // It has just failed again when the demo starts.
 	var times []int64
 	for at, wait := first, int64(slot); at < s.Now+horizon; at, wait = at+wait+runs, min(2*wait, maxBackoff) {

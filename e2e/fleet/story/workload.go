@@ -24,7 +24,7 @@ type revision struct {
 	templates []template
 	spec      *state.PodSpec
 	labels    state.Labels
-	service   service // zero unless its pods serve metrics
+	handlers  []handler // empty unless its pods serve metrics
 }
 
 // A template describes a container. Templates are sorted by name, like the samples of a pod.
@@ -83,7 +83,7 @@ func (w *workload) revise(at int64, templates ...template) *revision {
 }
 
 // serve lets the pods of the newest revision serve metrics about their requests.
-func (w *workload) serve(s service) { w.revisions[len(w.revisions)-1].service = s }
+func (w *workload) serve(all ...handler) { w.revisions[len(w.revisions)-1].handlers = all }
 
 // owners returns the owners of the revision's pods.
 func (r *revision) owners(w *workload) []state.Owner {

@@ -15,7 +15,7 @@ func testTargets(b *tab, s *story) {
 	await(b, text("#coverage"), scraped)
 	b.shows("#targets li", "shop/mailer", down.Pod, "connection refused")
 	b.shows("#targets li.warning", "data/postgres", "No Service in data matches")
-	b.shows("#largest tbody tr", "http_request_duration_seconds_bucket", "shop/checkout", "24")
+	b.shows("#largest tbody tr", "http_request_duration_seconds_bucket", "shop/checkout", "72")
 	u.click("#targets summary", "3 targets")
 	u.find("#targets .target", rollout.Pod)
 	b.pictures("targets")

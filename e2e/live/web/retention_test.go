@@ -41,6 +41,6 @@ func TestLongRetention_Slow(t *testing.T) {
 	u.follow("#ranges a", "1h")
 	u.follow("main a", "Requests and usage by workload")
 	b.shows("#ranges [aria-current]", "14d")
-	b.shows("#verdict", "The recommendations rest on", "24 h", "The values are from")
+	b.shows("#verdict", "The recommendations rest on", "24 h", "Updated at")
 	b.pictures("long-workloads")
 }

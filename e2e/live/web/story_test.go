@@ -37,6 +37,7 @@ func TestStory_Slow(t *testing.T) {
 		{"what is wasted", testWaste},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
+		{"which endpoint fails", testEndpoint},
 		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},

@@ -97,7 +97,7 @@ func testDeadNode(b *tab, s *story) {
 func testProblems(b *tab, s *story) {
 	u := visit(b, s.page)
 	await(b, `document.querySelector("main h1").nextElementSibling.id`, "problems")
-	await(b, text("#problems h2"), "9 problems now")
+	await(b, text("#problems h2"), "10 problems now")
 	for name, kind := range map[string]string{"crash_loop": "crash_loop", "leak": "oom_kill", "pending": "pending", "near_limit": "near_memory_limit"} {
 		i := s.incident(name)
 		b.shows("#problems li[data-type="+kind+"]", i.Namespace+"/"+i.Pod)

@@ -7,6 +7,7 @@ declare global {
   type Problem = Schemas['Problems']['problems'][number];
   type Workload = Schemas['Workload'];
   type WorkloadContainer = Workload['containers'][number];
+  type Traffic = NonNullable<Workload['traffic']>;
   type Growth = NonNullable<Schemas['Volume']['growth']>;
   type Metric = 'cpu' | 'memory';
 

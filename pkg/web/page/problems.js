@@ -12,6 +12,7 @@ import { count, moment } from './units.js';
 /** @type {Record<string, string>} */
 const labels = {
   crash_loop: 'Crash loop',
+  bad_rollout: 'Bad rollout',
   oom_kill: 'OOM kill',
   cannot_start: 'Cannot start',
   pending: 'Pending',
@@ -168,10 +169,24 @@ export class Problems {
     ]);
   }
 
+  /**
+   * @param {Problem} problem
+   * @returns {Child} a link to its object. That of a rollout has a time range with both revisions.
+   */
+  link(problem) {
+    const link = objectLink(this.page, problem, this.namespace);
+    const path = pathOf(problem);
+    if (problem.type === 'bad_rollout' && problem.since && path && link instanceof Element) {
+      const hours = Math.ceil((now() - problem.since) / 3600) + 1;
+      link.setAttribute('href', write({ path, time: { range: `${hours}h`, seconds: hours * 3600 } }));
+    }
+    return link;
+  }
+
   /** @param {Problem} problem */
   row(problem) {
     const { type, severity, since, detail, message, fullAt, alerts = [] } = problem;
-    const subject = [objectLink(this.page, problem, this.namespace), this.others(problem)].filter(Boolean);
+    const subject = [this.link(problem), this.others(problem)].filter(Boolean);
     const text = h(
       'div',
       {},

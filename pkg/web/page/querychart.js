@@ -20,12 +20,22 @@ const colored = 6;
  * @property {string} query
  * @property {number} [threshold]
  * @property {(labels: Labels) => boolean} [keep] Selects among the series of the result.
+ * @property {Child} [caption]
+ * @property {string} [emptyText] Explains a complete result without series.
+ * @property {string} [unnamed] The name of a series without labels.
+ * @property {Map<string, string>} [colors] The preferred colours by name, to which the chart adds its own.
  */
 
 /** A QueryChart reports below the chart what its result lacks, and why its query failed. */
 export class QueryChart {
   /** The query and the last step of the result that is drawn. */
   drawn = '';
+  /** The query of the last update. A late response to another is dropped. */
+  wanted = '';
+  /** @type {object[]} */
+  marks = [];
+  /** @type {Parameters<Chart['show']>[0] | undefined} */
+  content;
   notes = h('div', { class: 'soft' });
 
   /**
@@ -40,8 +50,15 @@ export class QueryChart {
     this.element = h('div', { class: 'querychart' }, this.chart.element, this.notes);
   }
 
+  /** @param {object[]} marks */
+  mark(marks) {
+    this.marks = marks;
+    if (this.content) this.chart.show({ ...this.content, marks });
+  }
+
   /** @param {ChartQuery} chartQuery */
-  async update({ query, threshold, keep = () => true }) {
+  async update({ query, threshold, keep = () => true, caption, emptyText, unnamed = 'value', colors = new Map() }) {
+    this.wanted = query;
     const { time } = this.page.state;
     const steps = stepsOf(time, points);
     const key = `${steps.last} ${query}`;
@@ -53,33 +70,57 @@ export class QueryChart {
       response = await this.page.get('query_range', { query, ...range, limit: fetched });
     } catch (error) {
       const { message, isTransient } = ownFailure(error);
+      if (query !== this.wanted) return;
+      if (!this.drawn.endsWith(` ${query}`)) {
+        this.content = { history: steps, emptyText: 'No data is known' };
+        this.mark(this.marks);
+      }
       replace(this.notes, h('p', { class: 'bad' }, `The query for this chart failed: ${message}`));
       this.retry.after({ complete: true });
       this.drawn = isTransient ? '' : key;
       return;
     }
+    if (query !== this.wanted) return;
     const warnings = response.warnings ?? [];
     const series = response.data.result.filter(({ metric }) => keep(metric));
     const lines = series
-      .map(({ metric, values }) => ({ label: nameOf(metric, series), values: readSteps(values, steps) }))
+      .map(({ metric, values }) => ({ label: nameOf(metric, series) || unnamed, values: readSteps(values, steps) }))
       .sort((a, b) => highest(b.values) - highest(a.values));
     const others = lines.slice(colored).map(({ values }) => ({ color: 'border', values }));
-    this.chart.show({
+    this.content = {
       history: steps,
-      lines: [...others, ...lines.slice(0, colored).map((line, i) => ({ ...line, color: `line${i + 1}` }))],
+      lines: [...others, ...withColors(lines.slice(0, colored), colors)],
       levels: threshold === undefined ? [] : [{ label: 'threshold', value: threshold }],
-      emptyText: warnings.length ? 'No data is known' : 'No data in this time range',
-    });
+      emptyText: warnings.length ? 'No data is known' : (emptyText ?? 'No data in this time range'),
+    };
+    this.mark(this.marks);
+    const grey = others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `;
     const link = h('a', { href: write({ path: ['query'], time, options: { q: query } }) }, 'Open in Query');
     replace(
       this.notes,
       warnings.map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
-      h('p', {}, others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `, link),
+      h('p', {}, caption, grey, link),
     );
     // Missing nodes may return, whereas a source that was off stays so for that time.
     this.retry.after({ complete: warnings.every(warning => /lacks series of source|due to limit/.test(warning)) });
     this.drawn = key;
   }
+}
+
+/**
+ * @param {{label: string}[]} lines
+ * @param {Map<string, string>} preferred
+ * @returns {object[]} the lines, each with another colour
+ */
+function withColors(lines, preferred) {
+  const free = new Set(Array.from({ length: colored }, (_, i) => `line${i + 1}`));
+  const kept = lines.map(({ label }) => (free.delete(preferred.get(label) ?? '') ? preferred.get(label) : undefined));
+  return lines.map((line, i) => {
+    const color = kept[i] ?? [...free][0];
+    free.delete(color);
+    if (!preferred.has(line.label)) preferred.set(line.label, color);
+    return { ...line, color };
+  });
 }
 
 /**
@@ -92,5 +133,5 @@ function nameOf({ __name__, ...labels }, all) {
   const isShared = name =>
     ['namespace', 'node'].includes(name) && all.every(({ metric }) => metric[name] === labels[name]);
   const own = Object.keys(labels).filter(name => !isShared(name));
-  return (own.length ? own : Object.keys(labels)).map(name => labels[name]).join(' ') || __name__ || 'value';
+  return (own.length ? own : Object.keys(labels)).map(name => labels[name]).join(' ') || __name__;
 }

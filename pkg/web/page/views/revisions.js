@@ -1,5 +1,6 @@
 // A workload's revisions side by side, each compared with the one before it.
 import { h, replace } from '../dom.js';
+import { errorRatio, latency, perSecond, requestTime } from '../figures.js';
 import { brief, bytes, clock, cores, count, day, duration, moment, sameDay } from '../units.js';
 
 // metrics has the title and the unit of each resource.
@@ -34,10 +35,17 @@ export class Revisions {
           ['mean', 'p95', 'max'].map(stat => row(`${title} ${stat}`, now => usage(metric, now[stat]?.[metric], now.change?.[stat]?.[metric])))]),
         row('Restarts', now => incidents(now, now.restarts)), row('OOM kills', now => incidents(now, now.oomKills)));
     };
+    const served = (title, figure) => line(title, ({ traffic }) => traffic ? figure(traffic) : '–');
+    const requests = shown.some(({ traffic }) => traffic) && h('tbody', { id: 'served' },
+      h('tr', {}, h('th', { scope: 'rowgroup', colspan: shown.length + 1 }, 'Requests in its last hour')),
+      served('Rate', traffic => `${perSecond(traffic.perSecond)}/s`),
+      served('Errors', errorRatio),
+      served('Latency p95', latency),
+      served('CPU per request', traffic => requestTime(traffic.cpuPerRequest)));
     replace(this.element, h('h2', {}, 'Revisions'),
       h('table', {}, h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Revision'),
         shown.map(({ name, current }) => h('th', { scope: 'col' }, name || 'Unknown', current ? [' ', h('small', {}, 'current')] : '')))),
-      h('tbody', {}, line('Seen', seen), line('Pods', pods)), names.map(group)),
+      h('tbody', {}, line('Seen', seen), line('Pods', pods)), requests, names.map(group)),
       h('p', { class: 'soft' }, `Usage is that of one pod.${this.named.length > 1 ? ' The revisions ran at different times, so their load may differ too.' : ''}`,
         this.unlisted ? ` Not listed: ${count(this.unlisted, 'older revision')}.` : ''),
       more ? h('button', { type: 'button', class: 'more', onclick: () => { this.some = Infinity; this.draw(); } }, `Show ${count(more, 'earlier revision')}`) : '');

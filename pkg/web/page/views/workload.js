@@ -1,4 +1,4 @@
-// One workload: its problems, its usage by pod, its revisions, recommended
+// One workload: its problems, its requests, its usage by pod, its revisions, recommended
 // resources, its volumes and its events.
 import { AlertHistory } from '../alerthistory.js';
 import { Breakdown } from '../breakdown.js';
@@ -9,6 +9,7 @@ import { objectOf } from '../promql.js';
 import { adviceLink, adviceRange } from '../retention.js';
 import { ScrapedLinks } from '../scraped.js';
 import { Timeline } from '../timeline.js';
+import { TrafficCharts } from '../traffic.js';
 import { count } from '../units.js';
 import { Volumes } from '../volumes.js';
 import { recommendation } from './recommendation.js';
@@ -29,18 +30,21 @@ export class WorkloadView {
     this.alerts = new AlertHistory(page, { namespace }, { belongs: labels => this.has(objectOf(labels)), about: 'this workload, or the pods and volumes below,' });
     this.volumes = new Volumes(page, { namespace });
     this.scraped = new ScrapedLinks(page, namespace, name);
+    this.traffic = new TrafficCharts(page);
     this.revisions = new Revisions();
     this.verdict = h('p', { id: 'verdict' });
     this.advice = h('section', { id: 'recommendation' });
-    this.body = h('div', {}, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
+    this.body = h('div', {}, this.traffic.element, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
       this.breakdown.table);
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, `${kind} in `, h('a', { href: page.link('ns', namespace) }, namespace))),
       this.verdict, this.problems.element, this.alerts.element, this.body, this.timeline.element);
   }
 
   async update(report) {
-    const results = await Promise.allSettled([this.updateWorkload(report), this.updatePods(report), this.timeline.update(report), this.problems.update(report)]);
+    const charted = this.updateWorkload(report).then(() => this.traffic.update());
+    const results = await Promise.allSettled([charted, this.updatePods(report), this.timeline.update(report), this.problems.update(report)]);
     await this.alerts.update(); // It needs the pods and the volumes.
+    this.traffic.mark(this.timeline.marks);
     this.breakdown.mark(this.timeline.marks);
     this.collected.mark(this.timeline.marks);
     const failed = results.find(({ status }) => status === 'rejected');
@@ -72,12 +76,15 @@ export class WorkloadView {
     if (!workload) return replace(this.verdict, coverage.complete ? 'This workload had no pod in this time range.' : 'No pod of this workload is known in this time range.', longer());
     const { pods, podsEnded, podsMissing, containers } = workload, kills = containers.reduce((sum, { oomKills = 0 }) => sum + oomKills, 0);
     this.revisions.show(workload);
-    const { age } = this.query, when = age ? 'at that time' : 'now';
-    replace(this.verdict, age, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : when}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
+    this.traffic.describe(workload, response.trafficWarnings);
+    const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range. ` : `The workload has ${count(pods, 'pod')}. `;
+    replace(this.verdict, workload.verdict && `${workload.verdict} `, size,
+      podsEnded ? `${count(podsEnded, 'earlier pod')} ended. ` : '',
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => container.overProvisioned) ? 'It is over-provisioned: it requests far more than it uses. ' : '',
-      workload.verdict ?? [this.revisions.named.length === 1 && 'Only one revision ran in this time range.', longer()]);
+      !workload.verdict && [this.revisions.named.length === 1 && 'Only one revision ran in this time range.', longer(), ' '],
+      h('span', { class: 'soft' }, this.query.age));
     const reload = () => {
       this.query.fetchedAt = 0;
       getSelection().removeAllRanges();

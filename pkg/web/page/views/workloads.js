@@ -7,6 +7,7 @@ import { adviceLink, adviceRange } from '../retention.js';
 import { here, write } from '../state.js';
 import { bar, Table } from '../table.js';
 import { brief, bytes, cores, count, duration, moment, percent, withUnit } from '../units.js';
+import { Served } from './served.js';
 
 /**
  * @typedef {{workload: Workload, container: WorkloadContainer}} Row
@@ -64,14 +65,15 @@ export class WorkloadQuery {
     // The user may have changed the option meanwhile, which has started another query.
     if (parameters.lowerLimits !== this.parameters.lowerLimits) return null;
     this.fetchedAt = now();
-    this.retry.after(response.coverage);
+    const hasFailed = response.trafficWarnings?.some(text => text.includes('could not be read'));
+    this.retry.after(hasFailed ? { complete: false } : response.coverage);
     return response;
   }
 
   /** @returns {string} a sentence on the time of the response, or '' if the range is fixed or refreshed within a minute */
   get age() {
     const { start, seconds } = this.page.state.time;
-    return !start && seconds / 100 > 60 ? `The values are from ${moment(this.fetchedAt)}. ` : '';
+    return !start && seconds / 100 > 60 ? `Updated at ${moment(this.fetchedAt)}. ` : '';
   }
 }
 
@@ -99,10 +101,11 @@ export class WorkloadsView {
     this.page = page;
     this.namespace = namespace;
     this.query = namespace ? new WorkloadQuery(page, namespace) : new WorkloadQuery(page);
+    this.served = new Served(page);
     this.namespaces.element.id = 'namespaces';
     this.table.element.id = 'containers';
     const where = namespace && h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace));
-    const tables = [this.namespaces.element, this.table.element];
+    const tables = [this.served.element, this.namespaces.element, this.table.element];
     this.element = h(
       'div',
       { class: 'workloads' },
@@ -120,6 +123,7 @@ export class WorkloadsView {
     if (!response) return;
     const { workloads, sum, namespaces = [], coverage, recommendationRule, throttlingUnknown } = response;
     report('history', coverage);
+    this.served.show(response);
     const rows = workloads.flatMap(workload => workload.containers.map(container => ({ workload, container })));
     this.covered = highest(rows.map(({ container }) => container.covered));
     replace(this.verdict, this.summary(workloads, rows));

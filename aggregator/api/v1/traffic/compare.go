@@ -29,7 +29,7 @@ func (r *reader) compare(ctx context.Context, before, after *cohort) judgement {
 		return judgement{outcome: tooEarly}
 	case len(raisedIn(before.counts, after.counts)) == 0:
 		return judgement{outcome: notWorse}
-	case lengthOf(before.sampled) < 3*minLength:
+	case lengthOf(before.sampled) < minBaseline:
 		return judgement{outcome: tooBrief}
 	}
 	first := period.Period{From: after.serving.From, To: min(after.serving.To, after.serving.From+sampleLength)}

@@ -22,6 +22,8 @@ const (
 	sampleLength = 60 * 60
 	// minLength is the shortest time that holds two scrapes of most targets.
 	minLength = 2 * 60
+	// minBaseline is the time of the previous revision that a judgement needs.
+	minBaseline = 3 * minLength
 	// kubeletLag is the age that the newest sample of a container may have.
 	kubeletLag = 30
 	// maxOverlap is the time after which old pods no longer delay a judgement. They are then stuck, or the new ones are a canary.
@@ -60,7 +62,9 @@ func newCohort(f feed, w *apiv1.Workload, of *apiv1.Revision, isNewest bool) *co
 	if c.serving.Empty() && f.namesRevisions(w) {
 		c.serving = lifeOf(of)
 	}
-	if lengthOf(c.serving) >= warmUp+minLength {
+	if !isNewest { // Its warm-up can only make the next revision look better.
+		c.serving.From += min(warmUp, max(0, lengthOf(c.serving)-minBaseline))
+	} else if lengthOf(c.serving) >= warmUp+minLength {
 		c.serving.From += warmUp
 	}
 	return c

@@ -101,7 +101,7 @@ export class Chart {
     this.legend.replaceChildren(
       ...this.bands.map(band => h(band.href ? 'a' : 'span', { href: band.href, title: band.label, onpointerenter: stress(band), onfocus: stress(band), onpointerleave: stress(), onblur: stress() },
         swatch(band, 'band'), band.label)),
-      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, this.scale.write(newest(line.values))))),
+      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, withUnit(this.unit, newest(line.values))))),
       ...this.levels.filter(level => level.value > this.plot.ceiling).map(level => h('span', {}, `${level.label} ${withUnit(this.unit, level.value)}`)),
       ...[this.note?.(this.history.size - 1) ?? ''].flat());
     if (focused) this.legend.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });

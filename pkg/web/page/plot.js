@@ -44,7 +44,7 @@ export class Plot {
     for (let i = Math.ceil(this.floor / tick); i * tick <= this.ceiling; i++) {
       const value = i * tick;
       this.segment(left, this.y(value), this.width - right, this.y(value));
-      if (withValues) c.fillText((value / scale.size).toFixed(digits), left - 6, this.y(value));
+      if (withValues) c.fillText(tickLabel(value / scale.size, digits), left - 6, this.y(value));
     }
     c.textAlign = 'center';
     c.textBaseline = 'alphabetic';
@@ -193,6 +193,12 @@ export class Plot {
     c.lineTo(Math.round(x2) + 0.5, Math.round(y2) + 0.5);
     c.stroke();
   }
+}
+
+// tickLabel uses an exponent if the digits do not fit in the margin.
+function tickLabel(value, digits) {
+  if (digits <= 4) return value.toFixed(digits);
+  return value ? Number(value.toPrecision(3)).toExponential() : '0';
 }
 
 const share = value => Math.min(1, Math.max(0, value));

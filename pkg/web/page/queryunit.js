@@ -1,6 +1,6 @@
 // @ts-check
 // What the syntax tree of a query implies: the metrics that it reads, and the unit of its result.
-import { bytes, bytesPerSecond, percent, plain, seconds, wholeCores } from './units.js';
+import { bytes, bytesPerSecond, finePercent, plain, seconds, wholeCores } from './units.js';
 
 /**
  * @typedef {object} Expr A node in the result of /api/v1/parse_query.
@@ -16,7 +16,8 @@ import { bytes, bytesPerSecond, percent, plain, seconds, wholeCores } from './un
  */
 
 /**
- * @typedef {'bytes' | 'bytes/s' | 'seconds' | 'cpu seconds' | 'cores' | 'share' | ''} Quantity '' is unknown.
+ * @typedef {'bytes' | 'bytes/s' | 'seconds' | 'cpu seconds' | 'cores' | 'share' | 'seconds/s' | 'events'
+ *   | 'events/s' | ''} Quantity '' is unknown.
  */
 
 /** @type {Record<Quantity, Unit>} */
@@ -26,7 +27,10 @@ const units = {
   seconds,
   'cpu seconds': seconds,
   cores: wholeCores,
-  share: percent,
+  share: finePercent,
+  'seconds/s': plain,
+  events: plain,
+  'events/s': plain,
   '': plain,
 };
 
@@ -41,10 +45,14 @@ const conventions = [
   [/_bytes(_total|_sum)?$/, 'bytes'],
   [/_cores$/, 'cores'],
   [/_ratio$/, 'share'],
+  [/_(total|count)$/, 'events'],
 ];
 
 /** @type {Partial<Record<Quantity, Quantity>>} */
-const rates = { bytes: 'bytes/s', 'cpu seconds': 'cores' };
+const rates = { bytes: 'bytes/s', 'cpu seconds': 'cores', seconds: 'seconds/s', events: 'events/s' };
+
+/** @type {Partial<Record<Quantity, Quantity>>} the result of dividing a rate by that of events */
+const perEvent = { 'bytes/s': 'bytes', 'seconds/s': 'seconds', cores: 'seconds' };
 
 /** These functions and aggregations keep the unit of their series. */
 const keeping = new Set(
@@ -114,7 +122,11 @@ function quantityOfOperation({ op = '', lhs, rhs }) {
   const left = quantityOf(lhs);
   const right = quantityOf(rhs);
   if (['==', '!=', '<', '<=', '>', '>=', 'and', 'unless'].includes(op)) return left;
+  if (op === '/' && right === 'events/s' && left !== right) return perEvent[left] ?? '';
   if (left !== right) return '';
+  // Events of different kinds, such as queries per request, are no share.
+  const mixesEvents = left.startsWith('events') && `${metricsOf(lhs)}` !== `${metricsOf(rhs)}`;
+  if (op === '/' && mixesEvents) return '';
   if (op === '/') return left ? 'share' : '';
   return ['+', '-', 'or'].includes(op) ? left : '';
 }

@@ -44,10 +44,27 @@ export function seconds(top) {
 
 const magnitudes = ['', 'thousands', 'millions', 'billions', 'trillions'];
 
-// plain takes numbers without a unit.
+// significant formats a number with three significant digits.
+function significant(value) {
+  if (!Number.isFinite(value)) return '–';
+  const rounded = Number(value.toPrecision(3));
+  return value && Math.abs(value) < 1e-4 ? rounded.toExponential() : String(rounded);
+}
+
+// plain takes numbers without a unit. Small ones are not scaled, because a ratio
+// of 40 thousandths would be read as 40 %.
 export function plain(top) {
+  if (top < 1) return { name: '', size: 1, write: significant };
   const power = Math.floor(Math.log10(top || 1) / 3);
-  return top >= 0.1 && top < 10_000 ? scale('', 1, top) : scale(magnitudes[power] ?? `× 1e${3 * power}`, 1000 ** power, top);
+  return top < 10_000 ? scale('', 1, top) : scale(magnitudes[power] ?? `× 1e${3 * power}`, 1000 ** power, top);
+}
+
+// finePercent is like percent, but keeps the digits of 0.02 % and 99.98 %.
+export const finePercent = () => ({ name: '%', size: 0.01, write: writeFinePercent });
+
+function writeFinePercent(share) {
+  const isAlmostAll = share > 0.99 && share < 1;
+  return isAlmostAll ? String(Number((100 * share).toFixed(4))) : significant(100 * share);
 }
 
 // least is the minimum range of an axis, so that tiny values do not look large.
@@ -59,7 +76,7 @@ wholePercent.least = 1;
 export const withUnit = (unit, value) => {
   if (!Number.isFinite(value)) return '–';
   const { name, write } = unit(Math.abs(value));
-  return `${write(value)}${name === '%' ? '' : ' '}${name}`;
+  return `${write(value)}${name === '%' || !name ? '' : ' '}${name}`;
 };
 
 // brief formats a value with its own unit, for a cell: 250m, 1.50 cores, 64.0 MiB.

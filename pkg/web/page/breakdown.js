@@ -6,6 +6,7 @@ import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
 import { MemoryGrowth, growsBy, maxPods } from './growth.js';
 import { highest, newestSlot, resolution, stepFor } from './history.js';
+import { peaksOf } from './peaks.js';
 import { Pace, curve, ending, metrics, order, statColumns, toRow } from './ranking.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
@@ -13,6 +14,7 @@ import { count, duration, moment, withUnit } from './units.js';
 
 const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the style sheet
 const minBandsShare = 0.1; // of a chart's height; below it, each band has only a pixel or two
+const longStep = 120; // seconds; the mean of such a step can hide a spike
 const maxRows = 100;
 const typingPause = 400; // milliseconds before the nodes are queried for a filter
 
@@ -105,8 +107,12 @@ export class Breakdown {
     const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ ...period(time), sort, by, limit: colors.length })])));
     const q = ranked.items.length < ranked.total && this.list.filter;
     const found = q ? await get({ ...period(time), ...wanted, q, limit: maxRows }) : ranked;
+    // The maxima of each step take another query, which is too expensive for a whole cluster.
+    const needsMaxima = ranked.step >= longStep && this.of === 'pods' && Object.keys(this.filter).length > 0;
+    const maxima = needsMaxima ? await get({ ...period(time), ...wanted, limit: maxRows, agg: 'max' }) : ranked;
     if (mine !== this.loading) return; // the user has changed the table
-    Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, ...more.values()].map(({ coverage }) => coverage)) });
+    this.maxima = needsMaxima ? maxima : undefined;
+    Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, maxima, ...more.values()].map(({ coverage }) => coverage)) });
     for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
     for (const part of this.parts) this.choose(part);
     this.pace.after(this.coverage);
@@ -145,7 +151,8 @@ export class Breakdown {
   showCharts() {
     if (!this.ranked) return;
     const { time } = this.page.state;
-    for (const { metric, chart, rows, colors: assigned, response: { start, step, sum, total, coverage } } of this.parts) {
+    for (const part of this.parts) {
+      const { metric, chart, rows, colors: assigned, response: { start, step, sum, total, coverage } } = part;
       const all = curve(sum?.[metric].points), size = all.length;
       const history = size ? { first: start, last: start + (size - 1) * step, step, size, coverage }
         : { first: time.start ?? this.asOf - time.seconds, last: time.end ?? this.asOf, step: time.seconds, size: 2, coverage };
@@ -158,15 +165,31 @@ export class Breakdown {
       if (hasOthers && !omitsOthers) bands.push({ label: others, color: 'rest', values: rest });
       const { title, unit } = metrics[metric];
       const { noun } = kinds[this.of];
+      const stack = omitsOthers ? all.map((value, i) => value - rest[i]) : all;
+      const isLong = step >= longStep;
+      const peaks = isLong ? peaksOf(this.peakParts(part, bands), stack, history) : [];
+      const aboutPeaks = peaks.length ? `Bars: ${this.maxima ? `peaks of single ${noun}s` : `a ${noun}'s highest peak`}. ` : '';
       const lacks = i => without(coverage, history.first + i * history.step, history.first + (i + 1) * history.step);
       /** @param {number} i */
       const note = i => [
+        isLong && h('span', { class: 'soft' }, `Means over ${duration(step)}. ${aboutPeaks}`),
         omitsOthers && h('span', { class: 'soft' }, `Not drawn: ${others} with ${withUnit(unit, rest[i])} `),
         lacks(i) && h('span', { class: 'bad' }, lacks(i)),
       ].filter(Boolean);
-      chart.show({ title: omitsOthers ? `${title} of ${rows.length} of ${count(total, noun)}` : `${title} by ${noun}`, history, bands, marks: this.marks, ...this.extras[metric],
+      chart.show({ title: omitsOthers ? `${title} of ${rows.length} of ${count(total, noun)}` : `${title} by ${noun}`, history, bands, peaks, marks: this.marks, ...this.extras[metric],
         certain: i => !lacks(i), note });
     }
+  }
+
+  // peakParts returns the bands of a chart with what is known of their peaks.
+  peakParts({ metric, rows, response }, bands) {
+    // A live range may have moved by a step between the two queries.
+    const items = this.maxima?.start === response.start ? this.maxima.items : [];
+    const maxima = new Map(items.map(toRow).map(row => [row.key, row[`${metric}Past`]]));
+    return rows.map((row, i) => ({
+      label: bands[i].label, color: bands[i].color, means: bands[i].values,
+      maxima: maxima.get(row.key), peak: row[`${metric}Peak`], peakAt: row[`${metric}PeakAt`],
+    }));
   }
 
   showTable() {

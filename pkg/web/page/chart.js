@@ -37,29 +37,31 @@ export class Chart {
   //     is false, and may have its own history. One without a label is only drawn.
   //   - bands are {label, href, color, values}, stacked with the first on top.
   //     They are hatched where certain(i) is false.
+  //   - peaks are bars on top of the bands; see peaks.js.
   //   - levels are horizontal lines of {label, value}.
   //   - marks are events of {time, type, text, href}.
   //   - note(i) is added to the legend and the tooltip.
   //   - emptyText replaces the explanation of a chart without values.
   /**
    * @param {{title?: string, history: object, lines?: object[], bands?: object[], levels?: object[], marks?: object[],
-   *   certain?: (i: number) => boolean, note?: (i: number) => Child, emptyText?: string}} content
+   *   peaks?: object[], certain?: (i: number) => boolean, note?: (i: number) => Child, emptyText?: string}} content
    */
-  show({ title = this.title, history, lines = [], bands = [], levels = [], marks = [], certain = () => true, note, emptyText }) {
+  show({ title = this.title, history, lines = [], bands = [], peaks = [], levels = [], marks = [], certain = () => true, note, emptyText }) {
     bands = bands.map((band, i) => ({ color: `band${i + 1}`, ...band }));
-    Object.assign(this, { title, history, lines, bands, levels, marks, certain, note, emptyText, stressed: undefined });
+    Object.assign(this, { title, history, lines, bands, peaks, levels, marks, certain, note, emptyText, stressed: undefined });
     this.total = Float64Array.from({ length: history.size }, (_, i) => bands.some(({ values }) => values[i] >= 0) ? bands.reduce((sum, { values }) => sum + (values[i] || 0), 0) : NaN);
     const curves = [this.total, ...lines.map(line => line.values)];
     this.empty = curves.every(values => Number.isNaN(newest(values)));
-    this.highest = Math.max(this.unit.least ?? 0, ...curves.map(highest));
+    this.highest = Math.max(this.unit.least ?? 0, ...curves.map(highest), ...peaks.map(({ top }) => top));
     // A level far above the data would flatten the lines, so only the legend
     // shows it.
     for (const { value } of levels) if (value < 3 * this.highest) this.highest = Math.max(this.highest, value);
     this.lowest = -Math.max(0, ...curves.map(values => highest(values.map(value => -value))));
     this.scale = this.unit(Math.max(this.highest, -this.lowest));
     this.heading.textContent = this.empty || !this.scale.name ? title : `${title} (${this.scale.name})`;
+    const peakOf = (label, values) => Math.max(highest(values), ...peaks.filter(peak => peak.label === label).map(({ value }) => value));
     this.canvas.setAttribute('aria-label', `${title}: ` + [...lines, ...bands].filter(({ label }) => label).map(({ label, values }) =>
-      `${label} ${withUnit(this.unit, newest(values))}, at most ${withUnit(this.unit, highest(values))}`).join('; '));
+      `${label} ${withUnit(this.unit, newest(values))}, at most ${withUnit(this.unit, peakOf(label, values))}`).join('; '));
     this.element.classList.toggle('stacked', bands.length > 0);
     this.draw();
   }
@@ -79,6 +81,7 @@ export class Chart {
     plot.axes(!this.empty, !this.empty && at);
     if (this.bands.length) {
       plot.bands(this.bands, this.total, this.stressed);
+      plot.peaks(this.peaks, this.total);
       plot.hatch(this.total.length, this.certain);
       plot.line({ values: this.total.map((value, i) => this.certain(i) ? NaN : value), color: 'bad', certain: () => false });
     }
@@ -119,6 +122,9 @@ export class Chart {
       lines.length > maxTipRows && h('p', { class: 'soft' }, `and ${lines.length - maxTipRows} more`),
       this.bands.filter(({ values }) => values[i] >= 0).map(band => row(band.label, band.values[i], swatch(band, 'band'))),
       this.bands.length > 1 && row('sum', this.total[i], h('i', { class: 'swatch' })),
+      // A bar is too narrow to point at exactly.
+      this.peaks.filter(peak => Math.abs(peak.index - i) <= 1).sort((a, b) => b.top - a.top).slice(0, 1)
+        .map(peak => row(`peak of ${peak.label}`, peak.value, swatch(peak))),
       this.note?.(i)];
   }
 

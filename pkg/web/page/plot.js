@@ -85,6 +85,22 @@ export class Plot {
     c.globalAlpha = 1;
   }
 
+  // peaks draws a pale bar with a solid end from the stack up to each peak.
+  peaks(peaks, total) {
+    const { c } = this;
+    const { first, step } = this.history;
+    const width = Math.max(3, this.x(first + step) - this.x(first));
+    for (const peak of peaks) {
+      const x = this.x(first + peak.index * step) - width / 2;
+      const y = this.y(peak.top);
+      c.fillStyle = color(peak.color);
+      c.globalAlpha = 0.45;
+      c.fillRect(x, y, width, this.y(total[peak.index]) - y);
+      c.globalAlpha = 1;
+      c.fillRect(x, y, width, 2);
+    }
+  }
+
   // hatch covers the steps for which certain(i) is false with stripes.
   hatch(size, certain) {
     const { c } = this, { first, step } = this.history;

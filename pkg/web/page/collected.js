@@ -21,7 +21,7 @@ const physical = 'device!~"(/dev/)?(dm-|md|loop).*"';
 
 // whereAndWhen matches the start of a warning about a source. If there is no data
 // at all, only the reason after it matters.
-const whereAndWhen = /^the result lacks series of source \w+ on .+? between \S+ and \S+: /;
+const whereAndWhen = /^the result lacks series of source \w+ on .+? between .+? and .+?: /;
 
 /**
  * Returns the warnings of a response as one text, which begins with those about a source.

@@ -1,5 +1,6 @@
 // @ts-check
 // Parts of PromQL queries, and the labels that name objects.
+import { inPageZone } from './units.js';
 
 /**
  * @param {string} label
@@ -26,7 +27,7 @@ export const matchers = labels =>
     .join(', ');
 
 /** @param {string} warning */
-export const plainWarning = warning => warning.replace(/^PromQL warning: /, '');
+export const plainWarning = warning => inPageZone(warning.replace(/^PromQL (warning|info): /, ''));
 
 /** The label of each kind, as in kube-state-metrics. The most specific come first. */
 const kindLabels = new Map([

@@ -4,7 +4,7 @@ import { debug, now, server } from './api.js';
 import { absent, isNode, merge, outcome, stale, unkept, withGaps } from './coverage.js';
 import { h, replace } from './dom.js';
 import { lateStart } from './retention.js';
-import { count, duration, moment } from './units.js';
+import { count, duration, inPageZone, moment } from './units.js';
 
 /**
  * The coverage of all parts of a view. Its lists are never absent.
@@ -100,7 +100,7 @@ export function showCoverage(page, parts, asOf) {
       'p',
       {},
       h('b', {}, `${text}, ${moment(asOf, true)}`),
-      facts.map(fact => [' ', h('span', {}, fact)]),
+      facts.map(fact => ['; ', fact]),
     ),
     why.length > 0 && h('details', { open }, h('summary', {}, 'Why'), why),
   );
@@ -212,7 +212,7 @@ function reasons(coverage, link) {
   const lost = coverage.lost.map(one => [lostPeriod(one, link), `: ${one.error ?? causes[one.why] ?? one.why}`]);
   const unwatched = coverage.unwatched.map(period => {
     const nodes = period.node ? link(period.node) : 'Some nodes';
-    return [period.kind ? `Kind ${period.kind}` : nodes, fromTo(period), `: ${period.why}`];
+    return [period.kind ? `Kind ${period.kind}` : nodes, fromTo(period), `: ${inPageZone(period.why)}`];
   });
   const unsupported = coverage.unsupported.map(({ node: name, reason }) => `${name}: ${reason}`);
   const available = 'Each node keeps its own history. What no copy has is available again when the node responds.';

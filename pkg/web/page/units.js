@@ -107,4 +107,13 @@ export const sameDay = (a, b) => stamp(a).slice(0, 10) === stamp(b).slice(0, 10)
 // moment formats a time, with the date unless it is today.
 export const moment = (time, seconds = false) => (sameDay(time, Date.now() / 1000) ? '' : day(time) + ', ') + clock(time, seconds);
 
+/**
+ * @param {string} text a message of the server
+ * @returns {string} the text with its UTC timestamps in the page's zone. Quoted ones, such as label values, stay.
+ */
+export const inPageZone = text => text.replace(/"(?:\\.|[^"\\])*"|\b(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/g, (match, utc) => {
+  const time = Date.parse(utc) / 1000;
+  return Number.isNaN(time) ? match : moment(time, true);
+});
+
 export const count = (number, one, many = one + 's') => `${number.toLocaleString('en')} ${number === 1 ? one : many}`;

@@ -7,8 +7,9 @@ import { kubectl } from '../commands.js';
 import { h, replace, sentence } from '../dom.js';
 import { AlertChart } from '../evidence.js';
 import { alertsPath, noPodsIn, objectLink } from '../problems.js';
+import { silenceCommand } from '../silencing.js';
 import { write } from '../state.js';
-import { count, duration, moment } from '../units.js';
+import { count, duration, inPageZone, moment } from '../units.js';
 
 /**
  * @typedef {object} Silence
@@ -58,7 +59,7 @@ const formatted = number => number.toLocaleString('en');
 /** @param {Rule} rule */
 function noteOf({ replacedBy, lastError, warning }) {
   if (replacedBy) return `The setting alerts.twins chooses ${replacedBy.join(' and ')} instead`;
-  return lastError ?? warning ?? '';
+  return inPageZone(lastError ?? warning ?? '');
 }
 
 /** @param {Rule} rule */
@@ -105,15 +106,13 @@ const pairs = all =>
 const section = (title, total, list) => total > 0 && [h('h2', {}, title, h('small', {}, formatted(total))), list];
 
 /**
+ * The home page does not count alerts with the severity none, such as Watchdog, so they have their own section.
  * @param {Alert} alert
- * @returns {Child} the command that silences it
  */
-function silenceCommand({ labels, object: { kind, namespace, name } = {} }) {
-  let target = ['--all-namespaces'];
-  if (kind) target = [`${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])];
-  else if (namespace) target = [`namespace/${namespace}`];
-  const flags = [`--alert=${labels.alertname}`, '--for=2h', '--reason', 'under investigation'];
-  return [message('To silence it:'), kubectl('rollcall', 'silence', 'set', ...target, ...flags)];
+function sectionOf({ state, silence, labels, level = labels.severity }) {
+  if (state !== 'firing') return state;
+  if (level === 'none') return 'harmless';
+  return silence ? 'silenced' : state;
 }
 
 export class AlertsView {
@@ -235,11 +234,11 @@ export class AlertsView {
     const current = new Set(alerts.map(keyOf));
     for (const key of this.charts.keys()) if (!current.has(key)) this.charts.delete(key);
 
-    const byState = Map.groupBy(alerts, ({ state, silence }) => (silence && state === 'firing' ? 'silenced' : state));
+    const byState = Map.groupBy(alerts, sectionOf);
     const labelTexts = distinguishingLabels(alerts, ['severity']);
     /**
      * @param {string} title
-     * @param {'firing' | 'pending' | 'silenced'} state
+     * @param {ReturnType<typeof sectionOf>} state
      */
     const alertSection = (title, state) => {
       const own = byState.get(state) ?? [];
@@ -255,6 +254,7 @@ export class AlertsView {
       alertSection('Firing now', 'firing'),
       alertSection('Pending', 'pending'),
       alertSection('Firing, but silenced', 'silenced'),
+      alertSection('Firing, but not a problem', 'harmless'),
       total > alerts.length &&
         h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`),
       section('Silences', silences.length, silenceList),
@@ -283,7 +283,7 @@ export class AlertsView {
       this.details('rules', `All ${count(rules.length, 'rule')}`, () =>
         this.list('all', rules, rule => this.rule(rule, 'all'), firstRules),
       ),
-      warnings.map(warning => h('p', { class: 'soft' }, sentence(warning))),
+      warnings.map(warning => h('p', { class: 'soft' }, sentence(inPageZone(warning)))),
     );
   }
 
@@ -386,7 +386,7 @@ export class AlertsView {
       message(labelText),
       message(annotations.action),
       silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
-      message(held && `The alert keeps its state: ${held}`),
+      message(held && `The alert keeps its state: ${inPageZone(held)}`),
       this.details(keyOf(alert), 'Chart, labels and silencing', () => this.alertDetails(alert)),
     );
     return h(

@@ -1,0 +1,32 @@
+// @ts-check
+// The command that silences an alert, and what it covers. The rules are those of aggregator/silence.
+import { kubectl } from './commands.js';
+import { h } from './dom.js';
+
+/** The silence of such an object also covers its pods. */
+const withPods = ['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'CronJob', 'Job', 'Node'];
+
+/** @param {ObjectRef} object */
+function scopeOf({ kind, namespace, name }) {
+  if (!kind) return namespace ? `in the namespace ${namespace}` : 'in the whole cluster';
+  if (kind === 'Pod') return `of the pod ${name} and all its containers`;
+  return `of the ${kind} ${name}${withPods.includes(kind) ? ' and its pods' : ''}`;
+}
+
+/**
+ * @param {{labels: Labels, object?: ObjectRef}} alert
+ * @returns {Child}
+ */
+export function silenceCommand({ labels, object = {} }) {
+  const { kind, namespace, name } = object;
+  let target = ['--all-namespaces'];
+  if (kind) target = [`${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])];
+  else if (namespace) target = [`namespace/${namespace}`];
+  const flags = [`--alert=${labels.alertname}`, '--for=2h', '--reason', 'under investigation'];
+  const others = !kind && labels.job ? `not only that of the job ${labels.job}` : 'whatever its other labels';
+  return [
+    h('span', { class: 'message' }, 'To silence it:'),
+    kubectl('rollcall', 'silence', 'set', ...target, ...flags),
+    h('span', { class: 'message' }, `This silences every ${labels.alertname} ${scopeOf(object)}, ${others}.`),
+  ];
+}

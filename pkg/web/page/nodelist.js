@@ -1,8 +1,9 @@
 // All nodes, as a heat map and a table.
-import { full, period } from './api.js';
+import { full, period, states } from './api.js';
 import { isNode, noNode, outcome, unnamedMissing, whyOld } from './coverage.js';
 import { h } from './dom.js';
-import { History, highest, newest, newestSlot, pressures, resolution, stepFor } from './history.js';
+import { History, highest, mean, newest, newestSlot, pressures, resolution, stepFor } from './history.js';
+import { NodeGroups, groupings } from './nodegroups.js';
 import { NodeMap } from './nodemap.js';
 import { Pace, metrics, statColumns, toRow } from './ranking.js';
 import { here, keepOption } from './state.js';
@@ -33,11 +34,13 @@ export class NodeList {
     // read once a minute.
     this.pressure = new History(time.end ? { start: time.end - 120, end: time.end, seconds: 120 } : { seconds: 120 }, 2, ({ nodes }) => nodes.map(node => [node.name, node.metrics]));
     this.measure = Object.hasOwn(measures, options.by ?? '') ? options.by : 'cpu';
+    this.groups = new NodeGroups(page, options.group);
+    this.groupNote = h('p', { class: 'soft', hidden: true });
     this.map = new NodeMap(page, name => { location.hash = page.link('node', name); });
-    this.table = new Table({ title: 'Nodes', sort: 'cpu', option: 'nodes', ordered: () => this.show() });
+    this.table = new Table({ title: 'Nodes', sort: 'cpu', option: 'nodes', text: row => `${row.name} ${this.groups.of(row.name)}`, ordered: () => this.show() });
     this.scale = h('span', { class: 'soft' });
     this.verdict = h('p', { id: 'verdict' });
-    this.element = h('section', { id: 'nodes', hidden: true }, h('h2', { class: 'part' }, 'Nodes'), this.verdict, this.tools(), this.map.element, this.table.element);
+    this.element = h('section', { id: 'nodes', hidden: true }, h('h2', { class: 'part' }, 'Nodes'), this.verdict, this.tools(), this.groupNote, this.map.element, this.table.element);
   }
 
   tools() {
@@ -45,6 +48,8 @@ export class NodeList {
     return h('div', { class: 'tools' },
       h('label', {}, 'Colour by ', h('select', { id: 'by', onchange: ({ target }) => this.choose('by', this.measure = target.value) },
         Object.entries(measures).map(([key, { title }]) => h('option', { value: key, selected: key === this.measure }, title)))),
+      states && h('label', {}, 'Group by ', h('select', { id: 'group', onchange: ({ target }) => this.groupBy(target.value) },
+        ['', ...groupings.keys()].map(key => h('option', { value: key, selected: key === this.groups.grouping }, key || 'nothing')))),
       h('label', {}, h('input', { type: 'checkbox', id: 'order', checked: page.state.options.order === 'highest', onchange: ({ target }) => this.choose('order', target.checked ? 'highest' : 'name') }), ' Highest first'),
       this.scale);
   }
@@ -56,6 +61,13 @@ export class NodeList {
     this.show();
   }
 
+  async groupBy(grouping) {
+    keepOption('group', grouping || undefined);
+    this.groups = new NodeGroups(this.page, grouping);
+    await this.groups.update().catch(error => { this.groups.note = error.message; });
+    this.show();
+  }
+
   // Querying 5000 nodes takes the aggregator a fifth of a second. At that
   // size, refresh their values every fifth slot and their pressure every 25th.
   get slots() { return Math.ceil(this.current.size / 1000); }
@@ -64,6 +76,7 @@ export class NodeList {
     await this.updateCurrent(report);
     if (this.forbidden) return;
     if (this.pace.due) await this.updatePast(report);
+    if (await this.groups.update()) this.show();
     await this.every(this.slots ** 2, 'pressure', () => this.updatePressure(report));
   }
 
@@ -170,8 +183,23 @@ export class NodeList {
     if (here().options.order === 'highest') cells.sort((a, b) => (b.state === 'missing') - (a.state === 'missing') || b.share - a.share);
     const missing = cells.filter(cell => cell.state === 'missing').length;
     const crossedOut = missing ? `, ${missing.toLocaleString('en')} missing` : '';
-    this.map.show(cells, `${title} of ${count(cells.length, 'node')}${crossedOut}, also in the table below`);
+    const groups = this.grouped(cells, share => withUnit(unit, share * top));
+    const headings = groups.map(({ heading }) => heading && `. ${heading}`).join('');
+    this.map.show(groups, `${title} of ${count(cells.length, 'node')}${crossedOut}, also in the table below${headings}`);
+    this.groupNote.textContent = this.groups.note;
+    this.groupNote.hidden = !this.groups.note;
     this.scale.replaceChildren(h('span', { class: 'heat', 'aria-hidden': true }), `0 to ${withUnit(unit, top)}`);
+  }
+
+  // grouped returns the groups of the map. format converts the share of a cell to a text.
+  grouped(all, format) {
+    const groups = [...Map.groupBy(all, cell => this.groups.of(cell.name))].sort(([a], [b]) => byName(a, b));
+    return groups.map(([name, cells]) => {
+      const shares = cells.map(cell => cell.share).filter(Number.isFinite);
+      const missing = cells.filter(cell => cell.state === 'missing').length;
+      const facts = [count(cells.length, 'node'), missing && `${missing} missing`, shares.length && `mean ${format(mean(shares))}`];
+      return { heading: name && `${name}: ${facts.filter(Boolean).join(', ')}`, cells };
+    });
   }
 
   showTable(rows, { expected }) {
@@ -181,6 +209,7 @@ export class NodeList {
     const note = !page.state.time.start && this.pace.slots > 1 ? `The means, peaks and trends are from ${moment(this.pastAsOf)}.` : '';
     table.show(rows, { note, title: named + count(Math.max(rows.length, expected), 'node') + (gone ? `, ${gone.toLocaleString('en')} gone` : ''), columns: [
       { key: 'name', title: 'Node', value: row => row.name, cell: row => [h('a', { href: page.link('node', row.name) }, row.name),
+        this.groups.of(row.name) && h('small', {}, this.groups.of(row.name)),
         row.why ? h('span', { class: row.state === 'old' ? 'soft' : 'bad' }, ` ${row.why}`) : '', row.left ? [' ', h('span', { class: 'tag soft' }, 'gone')] : ''] },
       ...statColumns(page.state.time, rows, table.sort, share),
       { key: 'pressure', title: 'Pressure', number: true, class: 'pressure', value: row => row.pressure, cell: row => Number.isNaN(row.pressure) ? '–' : [withUnit(percent, row.pressure), h('small', {}, row.pressureOf)] },

@@ -3,6 +3,7 @@
 import { color, context, h } from './dom.js';
 
 const shades = 7; // heat0 to heat6 in the style sheet
+const headingHeight = 26; // pixels
 
 // A NodeMap has a cell for each node. It calls open with the name of the
 // selected node.
@@ -10,6 +11,7 @@ export class NodeMap {
   constructor(page, open) {
     page.canvases.add(this);
     this.cells = [];
+    this.places = []; // the corner of each cell
     this.at = -1; // index of the highlighted cell
     this.canvas = h('canvas', { tabindex: 0, role: 'img', 'aria-label': 'Nodes', 'aria-describedby': 'pointed',
       onpointermove: event => this.point(this.under(event)),
@@ -21,10 +23,13 @@ export class NodeMap {
     new ResizeObserver(() => this.draw()).observe(this.element);
   }
 
-  // show draws cells of {name, share, value, state, about}. share is from 0 to
+  // show draws groups of {heading, cells}, whose heading may be empty.
+  // Cells are {name, share, value, state, about}. share is from 0 to
   // 1, or NaN if unknown. state is 'missing', 'old', 'hot' or undefined. name is
   // empty if it is unknown.
-  show(cells, label) {
+  show(groups, label) {
+    const cells = groups.flatMap(group => group.cells);
+    this.groups = groups;
     const pointed = this.cells[this.at]?.name;
     this.cells = cells;
     this.at = pointed === undefined ? -1 : cells.findIndex(cell => cell.name === pointed);
@@ -47,9 +52,25 @@ export class NodeMap {
     }
     this.across = Math.max(1, Math.floor(width / this.cellWidth));
     this.width = this.across * this.cellWidth;
-    this.height = Math.ceil(n / this.across) * this.cellHeight;
+    this.placeGroups();
     this.canvas.style.width = `${this.width}px`;
     this.canvas.style.height = `${this.height}px`;
+  }
+
+  placeGroups() {
+    this.height = 0;
+    this.places = [];
+    this.headings = [];
+    for (const { heading, cells } of this.groups) {
+      if (heading) {
+        this.height += headingHeight;
+        this.headings.push({ heading, y: this.height - 6 });
+      }
+      for (const i of cells.keys()) {
+        this.places.push({ x: i % this.across * this.cellWidth, y: this.height + Math.floor(i / this.across) * this.cellHeight });
+      }
+      this.height += Math.ceil(cells.length / this.across) * this.cellHeight;
+    }
   }
 
   draw() {
@@ -59,11 +80,14 @@ export class NodeMap {
     const colors = Object.fromEntries(['text', 'soft', 'back', 'fill', 'bad', 'warm', 'ink0', 'ink1'].map(name => [name, color(name)]));
     const heat = Array.from({ length: shades }, (_, i) => color(`heat${i}`));
     this.cells.forEach((cell, i) => this.drawCell(c, cell, i, colors, heat));
+    c.fillStyle = colors.text;
+    c.font = '600 12px system-ui, sans-serif';
+    for (const { heading, y } of this.headings) c.fillText(ending(c, heading, this.width), 0, y);
   }
 
   drawCell(c, { name, share, value, state }, i, colors, heat) {
     const gap = this.cellWidth > 14 ? 2 : 1;
-    const x = i % this.across * this.cellWidth, y = Math.floor(i / this.across) * this.cellHeight;
+    const { x, y } = this.places[i];
     const width = this.cellWidth - gap, height = this.cellHeight - gap;
     const shade = Number.isNaN(share) ? -1 : Math.min(shades - 1, Math.floor(share * shades));
     c.fillStyle = state === 'missing' ? colors.back : heat[shade] ?? colors.fill;
@@ -91,9 +115,17 @@ export class NodeMap {
 
   under(event) {
     const box = this.canvas.getBoundingClientRect();
-    const column = Math.floor((event.clientX - box.left) / this.cellWidth), row = Math.floor((event.clientY - box.top) / this.cellHeight);
-    const i = row * this.across + column;
-    return column < this.across && i < this.cells.length ? i : -1;
+    const left = event.clientX - box.left;
+    const top = event.clientY - box.top;
+    return this.places.findIndex(({ x, y }) => left >= x && left < x + this.cellWidth && top >= y && top < y + this.cellHeight);
+  }
+
+  // inNextRow returns the nearest cell in the row below (1) or above (-1) the highlighted one.
+  inNextRow(direction) {
+    const from = this.places[this.at];
+    if (!from) return 0;
+    const row = direction > 0 ? this.places.find(({ y }) => y > from.y) : this.places.findLast(({ y }) => y < from.y);
+    return row ? this.places.findLastIndex(({ x, y }) => y === row.y && x <= from.x) : this.at;
   }
 
   point(i) {
@@ -111,7 +143,7 @@ export class NodeMap {
 
   move(event, open) {
     const last = this.cells.length - 1;
-    const to = { ArrowLeft: this.at - 1, ArrowRight: this.at + 1, ArrowUp: this.at - this.across, ArrowDown: this.at + this.across, Home: 0, End: last }[event.key];
+    const to = { ArrowLeft: this.at - 1, ArrowRight: this.at + 1, ArrowUp: this.inNextRow(-1), ArrowDown: this.inNextRow(1), Home: 0, End: last }[event.key];
     if (event.key === 'Enter') this.choose(this.at, open);
     if (to === undefined) return;
     event.preventDefault();

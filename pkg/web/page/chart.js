@@ -33,7 +33,7 @@ export class Chart {
 
   // show draws one value for each step of history, which is {first, last, step,
   // size, coverage}.
-  //   - lines are {label, color, values}. A line is dotted where its certain(i)
+  //   - lines are {label, color, values}. A line is dotted if it has isDotted, or where its certain(i)
   //     is false, and may have its own history. One without a label is only drawn.
   //   - bands are {label, href, color, values}, stacked with the first on top.
   //     They are hatched where certain(i) is false.
@@ -170,8 +170,9 @@ export class Chart {
   }
 }
 
-function swatch({ color }, shape = 'line') {
-  const element = h('i', { class: `swatch ${shape}` });
+/** @param {{color: string, isDotted?: boolean}} line */
+export function swatch({ color, isDotted }, shape = 'line') {
+  const element = h('i', { class: `swatch ${isDotted ? 'dotted' : shape}` });
   element.style.background = `var(--${color})`;
   return element;
 }

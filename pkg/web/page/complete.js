@@ -1,6 +1,8 @@
 // Completion of PromQL: metrics, functions, label names and label values.
 import { APIError, now } from './api.js';
 import { Listbox, pause } from './listbox.js';
+import { describe } from './metricquery.js';
+import { search } from './metricsearch.js';
 import { literal } from './promql.js';
 
 const shown = 12; // suggestions in the list
@@ -20,10 +22,20 @@ const token = /#.*|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|`[^`]*`?|[\w:.]+|[=!]~|
 const isName = text => /^[a-z_:][\w:]*$/i.test(text ?? '');
 const isMatch = text => ['=', '!=', '=~', '!~'].includes(text);
 
+// isPhrase reports whether a text is several words that cannot become PromQL.
+function isPhrase(text) {
+  const words = text.trim().toLowerCase().split(/\s+/);
+  if (words.length < 2 || !words.every(word => /^[\w:.]+$/.test(word))) return false;
+  const operators = [...keywords, 'atan2'];
+  const isTyping = words.length === 2 && operators.some(operator => operator.startsWith(words[1]));
+  return !isTyping && !operators.includes(words[1]);
+}
+
 // contextAt returns what can be typed at the end of a text, or undefined:
 // {kind, typed, metric, matchers, label, quote, regexp}. kind is name, label or
 // value, and typed is the part that is already there.
 export function contextAt(text) {
+  if (isPhrase(text)) return { kind: 'name', typed: text };
   const matches = [...text.matchAll(token)], tokens = matches.map(([text]) => text), last = tokens.at(-1) ?? '';
   const touches = matches.at(-1)?.index + last.length === text.length;
   if (touches && last.startsWith('#')) return undefined;
@@ -44,14 +56,15 @@ export function contextAt(text) {
 }
 
 // A Completer suggests completions in a list while the user types in a field.
-// The arrow keys select one, and Enter or Tab inserts it.
+// The arrow keys select one, and Enter or Tab inserts it. If the field has only
+// the search for a metric, Enter or a click calls open(metric) instead.
 export class Completer {
   cache = new Map(); // promises of responses, by request
   running = new AbortController();
 
-  constructor(page, field, list) {
-    Object.assign(this, { page, field });
-    this.list = new Listbox(field, list, suggestion => this.insert(suggestion));
+  constructor(page, field, list, open) {
+    Object.assign(this, { page, field, open });
+    this.list = new Listbox(field, list, suggestion => this.choose(suggestion));
     field.addEventListener('focus', () => this.names().catch(() => {})); // typing shows a failure
     field.addEventListener('input', () => this.suggest(false));
     for (const event of ['blur', 'pointerdown']) field.addEventListener(event, () => this.close());
@@ -59,7 +72,8 @@ export class Completer {
       const { selected, suggestions } = this.list;
       const chosen = !event.shiftKey && (event.key === 'Enter' ? selected : event.key === 'Tab' && (selected ?? suggestions[0]));
       if (chosen || (event.ctrlKey && event.key === ' ')) event.preventDefault();
-      if (chosen) this.insert(chosen);
+      if (chosen && event.key === 'Tab') this.insert(chosen);
+      else if (chosen) this.choose(chosen);
       else if (event.ctrlKey && event.key === ' ') this.suggest(true);
       else if (['Escape', 'Enter', 'ArrowLeft', 'ArrowRight', 'Home', 'End'].includes(event.key)) this.close();
     });
@@ -81,16 +95,23 @@ export class Completer {
     this.running.abort();
     const { signal } = this.running = new AbortController();
     try {
-      // Recorded names, which have colons, come last.
-      const typed = context.typed.toLowerCase(), rank = ({ name }) => name === context.typed ? 0 : name.toLowerCase().startsWith(typed) ? 1 : name.includes(':') ? 3 : 2;
       const all = await { name: this.names, label: this.labels, value: this.values }[context.kind].call(this, context, signal);
-      const found = all.filter(({ name }) => name.toLowerCase().includes(typed)).sort((a, b) => rank(a) - rank(b));
-      if (!signal.aborted) this.list.show(found.slice(0, shown), found.length > shown ? ['There are more. Type more of the name.'] : []);
+      const found = search(all, context.typed);
+      const isSearch = isPhrase(this.field.value);
+      const notes = found.length > shown ? ['There are more. Type more of the name.'] : [];
+      if (isSearch && !found.length) notes.push('No metric has all these words in its name or help text.');
+      if (!signal.aborted) this.list.show(found.slice(0, shown), notes, isSearch ? 0 : -1);
     } catch (error) {
       if (signal.aborted || this.page.end.signal.aborted) return;
       if (!(error instanceof APIError)) throw error;
       this.list.show([], [`No suggestions: ${error.message}`]);
     }
+  }
+
+  choose(suggestion) {
+    const isAlone = this.context?.typed.trim() === this.field.value.trim();
+    if (suggestion.type && isAlone) this.open(suggestion);
+    else this.insert(suggestion);
   }
 
   // insert replaces the word around the caret.
@@ -129,7 +150,7 @@ export class Completer {
     const [metrics, metadata, features] = await Promise.all([this.get('label/__name__/values'), this.get('metadata'), this.get('features')]);
     const functions = Object.keys(features.promql_functions).filter(name => features.promql_functions[name]);
     return [...aggregations.map(name => ({ name, about: 'aggregation' })), ...functions.map(name => ({ name, about: 'function', suffix: '(' })),
-      ...metrics.map(name => ({ name, about: metadata[name]?.[0].help })), ...keywords.map(name => ({ name, about: 'keyword' }))];
+      ...metrics.map(name => describe(name, metadata)).map(metric => ({ ...metric, about: metric.help })), ...keywords.map(name => ({ name, about: 'keyword' }))];
   }
 
   // labels returns the labels of the selector's metric or, in a grouping, of the

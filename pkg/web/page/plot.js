@@ -118,7 +118,7 @@ export class Plot {
     c.restore();
   }
 
-  line({ values, color: name, certain = () => true, history = this.history }) {
+  line({ values, color: name, isDotted, certain = () => !isDotted, history = this.history }) {
     const { c } = this, { first, step } = history;
     const known = i => i >= 0 && i < values.length && !Number.isNaN(values[i]) && first + i * step >= this.history.first && first + i * step <= this.history.last;
     const point = i => [this.x(first + i * step), this.y(values[i])];

@@ -1,26 +1,25 @@
 // @ts-check
-// The result of a query, as a chart and a table.
-import { Chart } from './chart.js';
+// The results of queries, as a chart for each unit and a table.
+import { Chart, swatch } from './chart.js';
 import { h } from './dom.js';
 import { mean, readSteps } from './history.js';
+import { colorLargest, parse, rowsOf } from './queryrows.js';
+import { peakInterval } from './queryrun.js';
 import { Table } from './table.js';
 import { count, duration, moment, plain, withUnit } from './units.js';
 
 /**
  * @typedef {{first: number, last: number, step: number, size: number}} Steps
- * @typedef {{name: string, label: string, samples: Sample[], known: number[], color?: string}} Row
+ * @typedef {import('./queryrows.js').Row} Row
+ * @typedef {import('./queryrun.js').QueryRun} QueryRun
  * @typedef {import('./table.js').Column<Row>} Column
  */
 
-/** These limit the series that are drawn, and drawn in colour. */
+/** The most series that a chart draws. */
 const drawn = 50;
-const colored = 6;
 
 /** The number of a series' samples that an instant query lists. */
 const listed = 20;
-
-/** @param {string} text */
-const parse = text => Number(text.replace('Inf', 'Infinity'));
 
 /**
  * @param {number} value
@@ -33,43 +32,28 @@ function exact(value) {
 }
 
 /**
- * @param {Labels} labels
- * @param {(name: string) => boolean} keep
- * @returns {string} a selector for some of the labels
+ * @param {QueryRun[]} runs
+ * @returns {{rows: Row[], title: string, shared: Child}} shared has sentences on the labels that the rows omit.
  */
-function selectorOf(labels, keep) {
-  const { __name__: metric = '', ...others } = Object.fromEntries(
-    Object.entries(labels).filter(([name]) => keep(name)),
+function listOf(runs) {
+  const lists = [...Map.groupBy(runs, run => run.letter)].map(([letter, own]) => ({ letter, ...rowsOf(own) }));
+  const rows = lists.flatMap(list => list.rows);
+  const shared = lists.map(
+    ({ letter, common }) => common && [`All series${letter && ` of ${letter}`} match `, h('code', {}, common), '. '],
   );
-  const inner = Object.entries(others).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
-  return metric && !inner.length ? metric : `${metric}{${inner.join(', ')}}`;
+  const total = count(new Set(rows.map(row => row.name)).size, 'series', 'series');
+  return { rows, shared, title: runs.some(run => run.isTruncated) ? `The first ${total}` : total };
 }
 
 /**
- * @param {Series[]} series
- * @returns {{rows: Row[], common: string}} a row for each, named by the labels in which it differs from others, and a
- *   selector for the labels that all share
+ * @param {number} step
+ * @param {boolean} hasPeaks
  */
-function rowsOf(series) {
-  const first = series[0]?.metric ?? {};
-  const shared = Object.keys(first).filter(
-    name => series.length > 1 && series.every(({ metric }) => metric[name] === first[name]),
-  );
-  /** @param {string} name */
-  const differs = name => !shared.includes(name);
-  const rows = series.map(({ metric, values }) => {
-    const own = Object.keys(metric)
-      .filter(differs)
-      .map(name => metric[name]);
-    const known = values.map(([, text]) => parse(text)).filter(value => !Number.isNaN(value));
-    return {
-      name: selectorOf(metric, differs),
-      label: [...new Set(own)].join(', ') || 'value',
-      samples: values,
-      known,
-    };
-  });
-  return { rows, common: shared.length ? selectorOf(first, name => !differs(name)) : '' };
+function aboutSteps(step, hasPeaks) {
+  if (hasPeaks)
+    return `Each value is the peak of ${duration(step)}, in which the query is evaluated every ${duration(peakInterval)}.`;
+  const caveat = step > peakInterval ? ', so a shorter spike may be absent' : '';
+  return `The query is evaluated every ${duration(step)}${caveat}.`;
 }
 
 /** @type {Column} */
@@ -77,51 +61,92 @@ const nameColumn = {
   key: 'name',
   title: 'Series',
   value: row => row.name,
-  cell: row => {
-    const swatch = h('i');
-    if (row.color) swatch.style.background = `var(--${row.color})`;
-    return [swatch, h('code', {}, row.name)];
-  },
+  cell: ({ color, name, run: { shift } }) => [
+    color && swatch({ color, isDotted: Boolean(shift) }),
+    h('code', {}, name),
+    shift && [' ', h('span', { class: 'tag soft' }, shift.name)],
+  ],
 };
 
 export class QueryResult {
-  /** @type {Unit} */
-  unit = plain;
   /** @type {Table<Row>} */
   table = new Table({ title: 'Series', some: 20 });
+  /** @type {Map<Unit, Chart>} */
+  charts = new Map();
+  /** @type {Map<Unit, Parameters<Chart['show']>[0]>} */
+  contents = new Map();
+  /** @type {object[]} */
+  marks = [];
+  aboutMarks = h('p', { class: 'soft', hidden: true });
+  element = h('div', { class: 'result', hidden: true }, this.aboutMarks, this.table.element);
 
   /** @param {Page} page */
   constructor(page) {
-    this.chart = new Chart(page, 'Result', top => this.unit(top));
-    this.element = h('div', { class: 'result', hidden: true }, this.chart.element, this.table.element);
+    this.page = page;
   }
 
   /**
-   * Shows the result of a range query.
-   * @param {Series[]} series
-   * @param {Steps} steps
-   * @param {boolean} isTruncated
+   * @param {object[]} marks
+   * @param {string} note
    */
-  showRange(series, steps, isTruncated) {
-    const { rows, common } = rowsOf(series);
+  mark(marks, note) {
+    this.marks = marks;
+    this.aboutMarks.textContent = note;
+    this.aboutMarks.hidden = !note;
+    this.drawCharts();
+  }
+
+  drawCharts() {
+    for (const [unit, chart] of this.charts) chart.element.hidden = !this.contents.has(unit);
+    for (const [unit, content] of this.contents) {
+      const chart = this.charts.get(unit) ?? new Chart(this.page, 'Result', unit);
+      if (!this.charts.has(unit)) this.aboutMarks.before(chart.element);
+      this.charts.set(unit, chart);
+      chart.show({ ...content, marks: this.marks });
+    }
+  }
+
+  /**
+   * @param {Row[]} all
+   * @param {Steps} steps
+   */
+  showCharts(all, steps) {
     /** @param {Row} row */
-    const size = row => Math.max(0, ...row.known.filter(Number.isFinite).map(Math.abs));
-    const largest = rows.toSorted((a, b) => size(b) - size(a)).slice(0, drawn);
-    for (const [i, row] of largest.slice(0, colored).entries()) row.color = `line${i + 1}`;
-    /** @param {Row} row */
-    const line = ({ color, label, samples }) => ({
+    const line = ({ color, label, samples, run }) => ({
       color: color ?? 'border',
       label: color && label,
       values: readSteps(samples, steps),
+      isDotted: Boolean(run.shift),
     });
-    this.element.hidden = false;
-    this.chart.element.hidden = false;
-    this.chart.show({
-      title: rows.length > drawn ? `The largest ${drawn} of ${count(rows.length, 'series', 'series')}` : 'Result',
-      history: steps,
-      emptyText: rows.length ? 'No value is a finite number' : 'No series matches in this time range',
-      lines: [...largest.slice(colored), ...largest.slice(0, colored)].map(line),
-    });
+    this.contents.clear();
+    if (!all.length)
+      this.contents.set(plain, { title: 'Result', history: steps, emptyText: 'No series matches in this time range' });
+    for (const [unit, rows] of Map.groupBy(all, row => row.unit)) {
+      const usedColors = new Set(all.flatMap(row => row.color ?? [])).size;
+      const largest = colorLargest(rows, usedColors).slice(0, drawn);
+      const letters = [...new Set(rows.map(row => row.run.letter))].join(', ');
+      const title =
+        rows.length > drawn ? `The largest ${drawn} of ${count(rows.length, 'series', 'series')}` : 'Result';
+      this.contents.set(unit, {
+        title: letters ? `${title} of ${letters}` : title,
+        history: steps,
+        emptyText: 'No value is a finite number',
+        lines: [...largest.filter(row => !row.color), ...largest.filter(row => row.color)].map(line),
+      });
+    }
+    this.drawCharts();
+  }
+
+  /**
+   * Shows the results of range queries.
+   * @param {QueryRun[]} runs
+   * @param {Steps} steps
+   * @param {boolean} hasPeaks
+   */
+  showRange(runs, steps, hasPeaks) {
+    const list = listOf(runs);
+    this.element.hidden = !runs.length;
+    this.showCharts(list.rows, steps);
     /** @param {(known: number[]) => number} of */
     const statistic = of => (/** @type {Row} */ row) => (row.known.length ? of(row.known) : undefined);
     const columns = [
@@ -141,24 +166,23 @@ export class QueryResult {
         statistic(known => Math.max(...known)),
       ),
     ];
-    this.showTable(rows, columns, common, isTruncated, `The query is evaluated every ${duration(steps.step)}.`);
+    this.showTable(list, columns, aboutSteps(steps.step, hasPeaks));
   }
 
   /**
-   * Shows the result of an instant query.
-   * @param {Series[]} series
+   * Shows the results of instant queries.
+   * @param {QueryRun[]} runs
    * @param {number} time
-   * @param {boolean} isTruncated
-   * @param {boolean} isMatrix whether the series have the samples of a range
    */
-  showInstant(series, time, isTruncated, isMatrix) {
-    const { rows, common } = rowsOf(series);
+  showInstant(runs, time) {
     /** @param {Row} row */
-    const cell = ({ samples }) => [
+    const cell = ({ samples, unit, run }) => [
       samples.length > listed && h('small', { class: 'below' }, `the last ${listed} of ${samples.length}`),
       samples
         .slice(-listed)
-        .map(([at, text]) => h('div', {}, this.cell(parse(text)), h('small', {}, moment(at, true)))),
+        .map(([at, text]) =>
+          h('div', {}, this.cell(parse(text), unit), h('small', {}, moment(at - (run.shift?.seconds ?? 0), true))),
+        ),
     ];
     const samples = {
       key: 'samples',
@@ -167,22 +191,19 @@ export class QueryResult {
       value: (/** @type {Row} */ row) => row.known.at(-1),
       cell,
     };
-    this.element.hidden = false;
-    this.chart.element.hidden = true;
-    this.showTable(rows, [isMatrix ? samples : this.lastColumn(time)], common, isTruncated, '');
+    this.element.hidden = !runs.length;
+    this.showTable(listOf(runs), [runs.some(run => run.isMatrix) ? samples : this.lastColumn(time)], '');
   }
 
   /**
-   * @param {Row[]} rows
+   * @param {ReturnType<typeof listOf>} list
    * @param {Column[]} columns
-   * @param {string} common
-   * @param {boolean} isTruncated
    * @param {string} note
    */
-  showTable(rows, columns, common, isTruncated, note) {
+  showTable({ rows, title, shared }, columns, note) {
     this.table.show(rows, {
-      title: (isTruncated ? 'The first ' : '') + count(rows.length, 'series', 'series'),
-      note: rows.length > 0 && [common && ['All series match ', h('code', {}, common), '. '], note],
+      title,
+      note: rows.length > 0 && [shared, note],
       columns: [nameColumn, ...columns],
     });
   }
@@ -202,13 +223,16 @@ export class QueryResult {
    * @returns {Column}
    */
   column(key, title, value) {
-    return { key, title, number: true, value, cell: row => this.cell(value(row)) };
+    return { key, title, number: true, value, cell: row => this.cell(value(row), row.unit) };
   }
 
-  /** @param {number | undefined} value */
-  cell(value) {
+  /**
+   * @param {number | undefined} value
+   * @param {Unit} unit
+   */
+  cell(value, unit) {
     if (value === undefined) return '–';
-    if (this.unit === plain || !Number.isFinite(value)) return exact(value);
-    return h('span', { title: exact(value) }, withUnit(this.unit, value));
+    if (unit === plain || !Number.isFinite(value)) return exact(value);
+    return h('span', { title: exact(value) }, withUnit(unit, value));
   }
 }

@@ -6,7 +6,12 @@ import { bytes, bytesPerSecond, finePercent, plain, seconds, wholeCores } from '
  * @typedef {object} Expr A node in the result of /api/v1/parse_query.
  * @property {string} type
  * @property {string} [name] That of a selector's metric.
+ * @property {{name: string, type: string, value: string}[]} [matchers]
+ * @property {number} [offset]
  * @property {string} [op]
+ * @property {string[]} [grouping]
+ * @property {boolean} [without]
+ * @property {{on: boolean, labels: string[]} | null} [matching]
  * @property {boolean} [bool]
  * @property {{name: string}} [func]
  * @property {Expr[]} [args]
@@ -63,13 +68,22 @@ const keeping = new Set(
 
 /**
  * @param {Expr | undefined} node
- * @returns {string[]} the names of the metrics in its selectors
+ * @returns {Expr[]} the node and its descendants, from left to right
  */
-export function metricsOf(node) {
+export function nodesOf(node) {
   if (!node) return [];
   const children = [node.expr, node.lhs, node.rhs, ...(node.args ?? [])];
-  return [...new Set([...(node.name ? [node.name] : []), ...children.flatMap(metricsOf)])];
+  return [node, ...children.flatMap(nodesOf)];
 }
+
+/** @param {Expr | undefined} node */
+export const selectorsOf = node => nodesOf(node).filter(({ matchers }) => matchers);
+
+/**
+ * @param {Expr | undefined} node
+ * @returns {string[]} the names of the metrics in its selectors
+ */
+export const metricsOf = node => [...new Set(selectorsOf(node).flatMap(({ name }) => name || []))];
 
 /** @param {Expr | undefined} node */
 export const unitOf = node => units[quantityOf(node)];

@@ -1,32 +1,32 @@
 // @ts-check
-// A PromQL query, with its result.
-import { now, ownFailure, scrapes } from '../api.js';
-import { Completer } from '../complete.js';
+// PromQL queries, with their results.
+import { now } from '../api.js';
 import { h, replace } from '../dom.js';
 import { newestSlot, stepsOf } from '../history.js';
+import { QueryField } from '../queryfield.js';
 import { QueryResult } from '../queryresult.js';
-import { metricsOf, unitOf } from '../queryunit.js';
-import { here, write } from '../state.js';
+import { peakInterval, QueryRun } from '../queryrun.js';
+import { selectorsOf } from '../queryunit.js';
+import { day, here, write } from '../state.js';
 import { beginning } from '../status.js';
-import { count, moment } from '../units.js';
+import { Timeline } from '../timeline.js';
+import { count, duration, moment } from '../units.js';
 
-/**
- * @typedef {{resultType: 'matrix', result: Series[]}
- *   | {resultType: 'vector', result: {metric: Labels, value: Sample}[]}
- *   | {resultType: 'scalar' | 'string', result: Sample}} Result
- */
-
-/** The points of each series, and the most series that are fetched. */
+/** The points of each series. */
 const points = 300;
-const fetched = 500;
 
 /** The ratio of the pause before a refresh to the time that the query took, so that an open tab adds little load. */
 const rest = 30;
 
-const truncation = 'results truncated due to limit';
+/** The option of the URL and the letter of each expression. */
+const keys = ['q', 'q2', 'q3', 'q4', 'q5', 'q6'];
+const letters = 'ABCDEF';
 
-/** Matches the info about a query that reaches before the history, and captures when that begins. */
-const beforeHistory = /reaches before the history, which begins at (\S+);/;
+/** The values of the option compare. */
+const shifts = new Map([
+  ['1d', { name: 'day before', seconds: day }],
+  ['7d', { name: 'week before', seconds: 7 * day }],
+]);
 
 const examples = [
   ['CPU by namespace', 'sum by (namespace) (rate(container_cpu_usage_seconds_total{container!=""}[5m]))'],
@@ -39,81 +39,97 @@ const examples = [
   ['Nodes that report samples', 'count(max by (node) (up{job="kubelet"}) == 1)'],
 ];
 
-/** Is set while the view is rendered again for a new query, so that the field keeps the focus. */
-let submitted = false;
+/**
+ * The control that has run the queries: a field, its list of labels, or the element with an ID.
+ * @typedef {{index?: number, isSplit?: boolean, id?: string}} Origin
+ */
 
-/** @param {Result} data */
-function seriesOf(data) {
-  if (data.resultType === 'matrix') return data.result;
-  if (data.resultType === 'vector') return data.result.map(({ metric, value }) => ({ metric, values: [value] }));
-  return [{ metric: {}, values: [data.result] }];
+/** @type {Origin | undefined} Is set while the view is rendered again, so that the control keeps the focus. */
+let submitted;
+
+/**
+ * @param {QueryRun[]} runs
+ * @returns {string | undefined} the namespace that all selectors or all results have
+ */
+function namespaceOf(runs) {
+  const selected = runs
+    .flatMap(run => selectorsOf(run.tree))
+    .map(({ matchers }) => matchers?.find(({ name, type }) => name === 'namespace' && type === '=')?.value);
+  const returned = runs.flatMap(run => run.series).map(({ metric }) => metric.namespace);
+  return [selected, returned].find(names => names[0] && new Set(names).size === 1)?.[0];
 }
 
 export class QueryView {
   /** The earliest time of the next refresh, and the time of the last evaluation. */
   next = 0;
   last = 0;
-  /** @type {import('../queryunit.js').Expr | undefined} */
-  tree;
-  failure = h('p', { role: 'alert', class: 'trouble', hidden: true });
+  /** @type {QueryField[]} */
+  fields = [];
+  /** @type {Timeline | undefined} */
+  rollouts;
+  origin = submitted;
   notes = h('ul', { class: 'notes', 'aria-label': 'Warnings', hidden: true });
+  form = h('div', { id: 'query' });
+  add = h('button', { type: 'button', id: 'add', onclick: () => this.addField('').focus() }, 'Add an expression');
 
   /** @param {Page} page */
   constructor(page) {
+    const { options } = page.state;
+    submitted = undefined;
     this.page = page;
-    this.query = page.state.options.q?.trim() ?? '';
     this.result = new QueryResult(page);
-    this.field = h(
-      'textarea',
-      {
-        rows: 1,
-        placeholder: 'A metric or a function, such as memory or rate',
-        'aria-label': 'PromQL query',
-        'aria-describedby': 'query-keys',
-        'aria-autocomplete': 'list',
-        'aria-haspopup': 'listbox',
-        'aria-controls': 'completions',
-        autocomplete: 'off',
-        autocapitalize: 'none',
-        spellcheck: 'false',
-      },
-      this.query,
-    );
-    this.instant = h('input', {
-      type: 'checkbox',
-      id: 'instant',
-      checked: Boolean(page.state.options.instant),
-      onchange: event => this.run(event),
-    });
+    const queries = keys.flatMap(key => options[key]?.trim() || []);
+    const shift = shifts.get(options.compare ?? '');
+    this.runs = queries.map((query, i) => new QueryRun(page, query, queries.length > 1 ? letters[i] : ''));
+    this.earlier = shift ? this.runs.map(({ query, letter }) => new QueryRun(page, query, letter, shift)) : [];
+    for (const query of queries.length ? queries : ['']) this.addField(query);
     const title = h('h1', {}, 'Query', h('small', {}, 'PromQL'));
-    this.element = h('div', {}, title, this.form(), this.failure, this.notes, this.result.element, this.examples());
-    if (submitted || !this.query) queueMicrotask(() => this.focus());
-    submitted = false;
+    this.element = h('div', {}, title, this.form, this.tools(), this.notes, this.result.element, this.examples());
+    if (this.origin || !queries.length) queueMicrotask(() => this.focus());
   }
 
-  form() {
-    const { field } = this;
-    const list = h('ul', {
-      id: 'completions',
-      class: 'popup',
-      role: 'listbox',
-      'aria-label': 'Completions',
-      hidden: true,
-    });
-    new Completer(this.page, field, list);
-    field.addEventListener('keydown', event => {
-      if (event.key === 'Enter' && !event.shiftKey && !event.defaultPrevented && !event.isComposing) this.run(event);
-    });
-    const keys = 'Enter runs the query. Tab completes a name, Ctrl+Space lists all, and Shift+Enter starts a new line.';
-    return [
-      h('form', { id: 'query', onsubmit: event => this.run(event) }, h('div', {}, field, list), h('button', {}, 'Run')),
-      h(
-        'div',
-        { class: 'tools' },
-        h('label', {}, this.instant, ' Only at the end of the time range'),
-        h('small', { id: 'query-keys', class: 'minor' }, keys),
-      ),
-    ];
+  /** @param {string} query */
+  addField(query) {
+    const index = this.fields.length;
+    const letter = letters[index];
+    const remove = () => field.rewrite('');
+    const button = index
+      ? h('button', { type: 'button', 'aria-label': `Remove ${letter}`, onclick: remove }, 'Remove')
+      : h('button', { type: 'button', class: 'run', onclick: () => this.run({}) }, 'Run');
+    /** @type {QueryField} */
+    const field = new QueryField(this.page, { query, letter, button, run: how => this.run({ index, ...how }) });
+    this.fields.push(field);
+    this.form.append(field.element);
+    this.add.hidden = this.fields.length === keys.length;
+    return field;
+  }
+
+  tools() {
+    const { options, time } = this.page.state;
+    const { step } = stepsOf(time, points);
+    /**
+     * @param {string} id also that of its option
+     * @param {string} text
+     */
+    const checkbox = (id, text) => {
+      const onchange = () => this.run({ id }, { [id]: options[id] ? undefined : 'true' });
+      return h('label', {}, h('input', { type: 'checkbox', id, checked: Boolean(options[id]), onchange }), ` ${text}`);
+    };
+    const choices = [...shifts].map(([value, { name }]) =>
+      h('option', { value, selected: value === options.compare }, `the ${name}`),
+    );
+    const compare = h('select', { id: 'compare' }, h('option', { value: '' }, 'nothing'), choices);
+    compare.addEventListener('change', () => this.run({ id: 'compare' }, { compare: compare.value || undefined }));
+    const help = 'Enter runs the query. Tab completes a name, Ctrl+Space lists all, and Shift+Enter starts a new line.';
+    return h(
+      'div',
+      { class: 'tools' },
+      this.add,
+      h('label', {}, 'Compare with ', compare),
+      step > peakInterval && !options.instant && checkbox('peaks', `Peak of every ${duration(step)}`),
+      checkbox('instant', 'Only at the end of the time range'),
+      h('small', { id: 'query-keys', class: 'minor' }, help),
+    );
   }
 
   examples() {
@@ -121,116 +137,117 @@ export class QueryView {
       const link = h('a', { href: write({ ...this.page.state, options: { q } }) }, about);
       return h('li', {}, link, h('code', {}, q));
     });
-    return h('details', { class: 'examples', open: !this.query }, h('summary', {}, 'Examples'), h('ul', {}, items));
+    return h(
+      'details',
+      { class: 'examples', open: !this.runs.length },
+      h('summary', {}, 'Examples'),
+      h('ul', {}, items),
+    );
   }
 
   focus() {
-    this.field.focus();
-    this.field.setSelectionRange(this.query.length, this.query.length);
+    const { id, index = 0, isSplit } = this.origin ?? {};
+    if (id) document.getElementById(id)?.focus();
+    else if (!isSplit) (this.fields[index] ?? this.fields[0]).focus();
   }
 
-  /** @param {Event} event */
-  run(event) {
-    event.preventDefault();
-    submitted = true;
+  /**
+   * @param {Origin} origin
+   * @param {Page['state']['options']} [changes]
+   */
+  run(origin, changes) {
+    submitted = origin;
     const state = here();
-    const options = {
-      ...state.options,
-      q: this.field.value.trim() || undefined,
-      instant: this.instant.checked || undefined,
-    };
-    const hash = write({ ...state, options });
+    const queries = this.fields.map(({ input }) => input.value.trim()).filter(Boolean);
+    const byKey = Object.fromEntries(keys.map((key, i) => [key, queries[i]]));
+    const hash = write({ ...state, options: { ...state.options, ...byKey, ...changes } });
     if (hash === write(state)) this.page.again();
     else location.hash = hash;
   }
 
   async update() {
-    const { page, query } = this;
-    if (!query) return page.showStatus('Type a query, or choose an example');
+    if (!this.runs.length) return this.page.showStatus('Type a query, or choose an example');
     const began = now();
     if (began < this.next) return;
-    try {
-      await this.evaluate();
-      this.next = now() + rest * (now() - began);
-    } catch (error) {
-      const { status, message } = ownFailure(error);
-      if (status === 401) throw error;
-      this.next = Infinity; // A query that is wrong or too expensive is repeated only on request.
-      this.showFailure(message);
-    }
+    await this.evaluate();
+    this.next = now() + rest * (now() - began);
   }
 
   async evaluate() {
-    const { page, query, result } = this;
-    const { time, options } = page.state;
-    this.tree ??= /** @type {Prometheus<import('../queryunit.js').Expr>} */ (
-      await page.get('parse_query', { query })
-    ).data;
-    // A range of samples cannot be evaluated in steps.
-    const isInstant = Boolean(options.instant) || ['matrixSelector', 'subquery'].includes(this.tree.type);
-    const steps = stepsOf(time, points);
-    const last = isInstant ? (time.end ?? newestSlot()) : steps.last;
-    if (last === this.last) return;
-    /** @type {Prometheus<Result>} */
-    const response = isInstant
-      ? await page.get('query', { query, time: last, limit: fetched })
-      : await page.get('query_range', { query, start: steps.first, end: last, step: steps.step, limit: fetched });
-    const series = seriesOf(response.data);
-    const unknown = series.length ? [] : await this.unknownMetrics();
-    const isTruncated = response.warnings?.includes(truncation) ?? false;
-    this.last = last;
-    result.unit = unitOf(this.tree);
-    if (isInstant) result.showInstant(series, last, isTruncated, response.data.resultType === 'matrix');
-    else result.showRange(series, steps, isTruncated);
-    this.showNotes(response, unknown, isInstant ? { start: last, end: last, seconds: 0 } : time);
-  }
+    const { time, options } = this.page.state;
+    const all = [...this.runs, ...this.earlier];
+    await Promise.all(all.map(run => run.parse()));
+    const isInstant = Boolean(options.instant) || all.some(run => run.isMatrix);
+    const end = time.end ?? newestSlot();
+    const steps = isInstant ? { first: end, last: end, step: 0, size: 1 } : stepsOf(time, points);
+    if (steps.last === this.last) return;
+    const findsPeaks = Boolean(options.peaks) && steps.step > peakInterval;
+    await Promise.all(all.map(run => run.evaluate(steps, findsPeaks)));
+    this.last = steps.last;
 
-  /** @returns {Promise<string[]>} the query's metrics that the server does not know */
-  async unknownMetrics() {
-    /** @type {Prometheus<string[]>} */
-    const { data: known } = await this.page.get('label/__name__/values', {});
-    return metricsOf(this.tree).filter(metric => !known.includes(metric));
-  }
-
-  /** @param {string} message */
-  showFailure(message) {
-    this.failure.textContent = message
-      .replace(/^invalid parameter "query": /, '')
-      .replace(/^(\d+):(\d+): (parse error: )?/, 'Line $1, column $2: ');
-    this.failure.hidden = false;
-    this.result.element.hidden = true;
-    this.notes.hidden = true;
-    this.page.showStatus('The query failed', 'incomplete');
+    const drawn = all.filter(run => !run.failure);
+    if (isInstant) this.result.showInstant(drawn, end);
+    else this.result.showRange(drawn, steps, findsPeaks);
+    this.showNotes();
+    this.showStatus(all, isInstant ? { start: end, end, seconds: 0 } : time);
+    await Promise.all([...this.runs.map((run, i) => this.updateField(run, i)), !isInstant && this.markRollouts(drawn)]);
   }
 
   /**
-   * @param {Prometheus<Result>} response
-   * @param {string[]} unknown
+   * @param {QueryRun} run
+   * @param {number} index
+   */
+  async updateField({ failure, tree, series }, index) {
+    const field = this.fields[index];
+    field.showFailure(failure);
+    if (!tree) return;
+    const ends = series.map(({ values }) => values[values.length - 1][0]);
+    const listsLabels = this.origin?.index === index && Boolean(this.origin.isSplit);
+    await field.offer(tree, ends.length ? Math.max(...ends) : this.last, listsLabels);
+  }
+
+  /** @param {QueryRun[]} runs */
+  async markRollouts(runs) {
+    if (!runs.some(run => run.series.length)) return;
+    this.rollouts ??= new Timeline(this.page, { namespace: namespaceOf(runs), types: ['rollout'] });
+    // The status line describes only the results.
+    await this.rollouts.update(() => {});
+    const { marks, error, feed } = this.rollouts;
+    /** @type {Coverage | undefined} */
+    const coverage = feed.coverage;
+    const lacksWorkloads = coverage?.unwatched?.some(({ kind }) => kind);
+    const isIncomplete = error || feed.unlisted > 0 || lacksWorkloads;
+    this.result.mark(marks, isIncomplete ? 'Some rollouts may have no mark.' : '');
+  }
+
+  /** The failure of an expression is shown at its field. */
+  showNotes() {
+    const runs = this.runs.flatMap((run, i) => (run.failure ? [] : [run, ...this.earlier.slice(i, i + 1)]));
+    const items = runs.flatMap(run => run.notes()).map(({ tone, text }) => h('li', { class: tone }, text));
+    replace(this.notes, items);
+    this.notes.hidden = !items.length;
+  }
+
+  /**
+   * @param {QueryRun[]} runs
    * @param {Time} time the range that was evaluated
    */
-  showNotes({ warnings = [], infos = [] }, unknown, time) {
-    const tooMany = `The result has more than ${fetched} series. Aggregate them, or use topk.`;
-    const why = scrapes
-      ? 'No target has served it recently.'
-      : 'The metrics of applications need scraping, which is off.';
-    const since = infos.map(text => beforeHistory.exec(text)?.[1]).find(Boolean);
-    const knownSince = since && moment(Date.parse(since) / 1000);
-    const early = `The query reaches before the history, which begins at ${knownSince}. Earlier data may be missing.`;
-    replace(
-      this.notes,
-      warnings.map(text => h('li', { class: 'bad' }, text === truncation ? tooMany : text)),
-      unknown.map(metric => h('li', { class: 'warm' }, `Rollcall has no metric ${metric}. ${why}`)),
-      infos.map(text => (beforeHistory.test(text) ? h('li', { class: 'warm' }, early) : h('li', {}, text))),
-    );
-    this.notes.hidden = !this.notes.childElementCount;
-
+  showStatus(runs, time) {
+    if (runs.some(run => run.failure)) {
+      this.page.showStatus(runs.length > 1 ? 'A query failed' : 'The query failed', 'incomplete');
+      return;
+    }
+    const warnings = runs.flatMap(run => run.warnings).length;
+    const uncovered = this.earlier.find(run => run.knownSince)?.shift;
     const begins = beginning(time);
     let [verdict, text] = ['complete', 'The result is complete'];
-    if (warnings.length) [verdict, text] = ['incomplete', `The result has ${count(warnings.length, 'warning')}`];
-    else if (unknown.length) [verdict, text] = ['partial', 'The query has an unknown metric'];
+    if (warnings) [verdict, text] = ['incomplete', `The result has ${count(warnings, 'warning')}`];
+    else if (runs.some(run => run.unknown.length)) [verdict, text] = ['partial', 'The query has an unknown metric'];
     else if (begins.isBefore) [verdict, text] = ['partial', 'Nothing is known about this time'];
+    else if (uncovered) [verdict, text] = ['partial', `The history does not cover the ${uncovered.name}`];
     // A window or an offset may reach before the history although the time range does not.
-    const history = begins.text || (knownSince && `the history begins at ${knownSince}`);
-    this.page.showStatus([text, moment(this.last, true), history].filter(Boolean).join(', '), verdict);
+    const knownSince = runs.find(run => run.knownSince)?.knownSince;
+    const history = begins.text || (knownSince && `the history begins at ${moment(knownSince)}`);
+    this.page.showStatus([`${text}, ${moment(this.last, true)}`, history].filter(Boolean).join('; '), verdict);
   }
 }

@@ -2,34 +2,37 @@
 // Links from a workload to the metrics that its pods serve.
 import { APIError, ConnectionError, now, ownFailure, scrapes } from './api.js';
 import { h, replace } from './dom.js';
+import { stepsOf } from './history.js';
+import { describe, queryFor } from './metricquery.js';
+import { search } from './metricsearch.js';
 import { equals, literal, oneOf } from './promql.js';
+import { theLast, wholeRange } from './retention.js';
 import { write } from './state.js';
+import { count, moment } from './units.js';
 
-/** The number of metrics that have a link. */
+/** The number of metrics that have a link until the user requests all. */
 const listed = 12;
 
 /** Limits the part of the time range that is searched, in seconds, because nodes read all of it. */
 const lookBack = 3600;
 
-/** Matches the metrics that describe a scrape or a runtime, and not the application. */
-const generic = /^(up$|scrape_|go_|process_|promhttp_)/;
+/** The number of steps in which the last successful scrape is searched. */
+const points = 100;
 
-/**
- * @param {string} metric
- * @param {string} selector its label matchers
- * @returns {string} a query that suits the type that the metric's name suggests
- */
-function queryOf(metric, selector) {
-  const isPlain = /^[a-z_:][\w:]*$/i.test(metric);
-  const series = isPlain ? `${metric}{${selector}}` : `{${JSON.stringify(metric)}, ${selector}}`;
-  if (metric.endsWith('_bucket')) return `histogram_quantile(0.95, sum by (le, pod) (rate(${series}[5m])))`;
-  return /_(total|count|sum)$/.test(metric) ? `rate(${series}[5m])` : series;
-}
+/** Matches the metrics that describe a scrape or a runtime, and not the application. */
+const generic = /^(up$|scrape_|go_|process_|promhttp_|jvm_|nodejs_|python_|dotnet_)/;
+
+/** @typedef {import('./metricquery.js').Described & {href: string}} Linked */
+
+/** @param {Linked} metric */
+const linkTo = ({ name, help, href }) => h('a', { href, title: help || undefined }, name);
 
 /** ScrapedLinks is hidden unless the workload's pods are targets. */
 export class ScrapedLinks {
   isLoaded = !scrapes;
-  element = h('p', { id: 'scraped', hidden: true });
+  /** Whether the last scrapes of the time range have all failed. */
+  isDown = false;
+  element = h('div', { id: 'scraped', hidden: true });
 
   /**
    * @param {Page} page
@@ -52,7 +55,7 @@ export class ScrapedLinks {
       this.isLoaded = error instanceof APIError && !error.isTransient && !(error instanceof ConnectionError);
       replace(
         this.element,
-        h('span', { class: 'bad' }, `The query for scraped metrics failed: ${ownFailure(error).message}`),
+        h('p', { class: 'bad' }, `The query for scraped metrics failed: ${ownFailure(error).message}`),
       );
       this.element.hidden = false;
     }
@@ -61,38 +64,122 @@ export class ScrapedLinks {
   /** @param {string[]} pods */
   async load(pods) {
     const inNamespace = equals('namespace', this.namespace);
-    const jobs = await this.values('job', `up{${inNamespace}, ${oneOf('pod', pods)}}`);
+    const lastUp = await this.lastScrapes(`${inNamespace}, ${oneOf('pod', pods)}`);
     this.element.hidden = true;
-    if (!jobs.length) return;
-    const ofJobs = `${inNamespace}, ${oneOf('job', jobs)}`;
-    const all = await this.values('__name__', `{${ofJobs}, ${oneOf('pod', pods)}}`);
-    const buckets = new Set(all.filter(name => name.endsWith('_bucket')));
-    const metrics = all
-      .filter(name => name.endsWith('_bucket') || !buckets.has(name.replace(/_(count|sum)$/, '_bucket')))
-      .sort((a, b) => Number(generic.test(a)) - Number(generic.test(b)));
+    if (!lastUp.size) return;
+    const ofJobs = `${inNamespace}, ${oneOf('job', [...lastUp.keys()])}`;
+    const names = await this.names(`{${ofJobs}, ${oneOf('pod', pods)}}`, [...lastUp.values()]);
+    /** @type {Prometheus<import('./metricquery.js').Metadata>} */
+    const { data: metadata } = await this.page.get('metadata', {});
     // A prefix also matches the pods of other revisions.
     const prefix = `${this.workload}-`;
     const hasPrefix = pods.every(pod => pod.startsWith(prefix));
     const ofPods = hasPrefix ? `pod=~${JSON.stringify(`${literal(prefix)}.+`)}` : oneOf('pod', pods);
     const { time } = this.page.state;
-    const links = metrics.slice(0, listed).map((metric, i) => {
-      const href = write({ path: ['query'], time, options: { q: queryOf(metric, `${ofJobs}, ${ofPods}`) } });
-      return [i > 0 && ', ', h('a', { href }, metric)];
+    const metrics = names.map(name => {
+      const metric = describe(name, metadata);
+      const { query } = queryFor(metric, { matchers: `${ofJobs}, ${ofPods}`, by: ['pod'] });
+      return { ...metric, href: write({ path: ['query'], time, options: { q: query } }) };
     });
-    const more = metrics.length - links.length;
-    replace(this.element, h('b', {}, 'Scraped metrics: '), links, more > 0 && `, and ${more} more in Query`);
-    this.element.hidden = !links.length;
+    this.show(metrics, Math.max(...lastUp.values()));
+  }
+
+  /** The steps end with the time range, so that they include a pod that has just started. */
+  steps() {
+    const { end = Math.floor(now()), seconds } = this.page.state.time;
+    return stepsOf({ end, seconds }, points);
   }
 
   /**
-   * @param {string} label
-   * @param {string} selector
+   * @param {string} matchers
+   * @returns {Promise<Map<string, number>>} for each job, the end of the last step with a successful scrape, or 0
    */
-  async values(label, selector) {
-    const { end = Math.floor(now()), seconds } = this.page.state.time;
-    const start = end - Math.min(seconds, lookBack);
-    /** @type {Prometheus<string[]>} */
-    const { data } = await this.page.get(`label/${label}/values`, { 'match[]': selector, start, end });
-    return data;
+  async lastScrapes(matchers) {
+    const { first, last, step } = this.steps();
+    const query = `max by (job) (max_over_time(up{${matchers}}[${step}s]))`;
+    /** @type {Prometheus<{result: Series[]}>} */
+    const { data } = await this.page.get('query_range', { query, start: first, end: last, step });
+    this.isDown = data.result.every(({ values }) => values.at(-1)?.[1] === '0');
+    return new Map(
+      data.result.map(({ metric, values }) => [metric.job, values.findLast(([, up]) => up === '1')?.[0] ?? 0]),
+    );
   }
+
+  /**
+   * @param {string} selector
+   * @param {number[]} times
+   * @returns {Promise<string[]>} the metrics of the periods before these times, with the application's own first
+   */
+  async names(selector, times) {
+    const { last, step } = this.steps();
+    const seconds = Math.max(step, Math.min(this.page.state.time.seconds, lookBack));
+    const names = new Set(['up']);
+    for (const end of new Set(times.map(time => time || last))) {
+      /** @type {Prometheus<string[]>} */
+      const { data } = await this.page.get('label/__name__/values', { 'match[]': selector, start: end - seconds, end });
+      for (const name of data) names.add(name);
+    }
+    return [...names].sort((a, b) => Number(generic.test(a)) - Number(generic.test(b)) || a.localeCompare(b));
+  }
+
+  /**
+   * @param {Linked[]} metrics
+   * @param {number} lastUp
+   */
+  show(metrics, lastUp) {
+    const buckets = new Set(metrics.map(({ name }) => name).filter(name => name.endsWith('_bucket')));
+    const main = metrics.filter(
+      ({ name }) => buckets.has(name) || !buckets.has(name.replace(/_(count|sum)$/, '_bucket')),
+    );
+    const links = main.slice(0, listed).map((metric, i) => [i > 0 && ', ', linkTo(metric)]);
+    replace(
+      this.element,
+      h('p', {}, h('b', {}, 'Scraped metrics: '), links),
+      this.isDown && this.aboutFailure(lastUp),
+      metrics.length > links.length && allOf(metrics),
+    );
+    this.element.hidden = false;
+  }
+
+  /** @param {number} lastUp */
+  aboutFailure(lastUp) {
+    const { path, time } = this.page.state;
+    const targets = write({ path: ['targets'], time, options: { filter: `${this.namespace} ${this.workload}` } });
+    const text = lastUp
+      ? `No scrape has succeeded since about ${moment(lastUp)}.`
+      : 'No scrape succeeded in this time range.';
+    const whole = wholeRange();
+    const earlier = h('a', { href: write({ path, time: whole }) }, `Look for its metrics in ${theLast(whole)}`);
+    const mayHaveEarlier = !lastUp && time.seconds < whole.seconds;
+    return h(
+      'p',
+      { class: 'soft' },
+      `${text} `,
+      h('a', { href: targets }, 'Show its targets'),
+      '. ',
+      mayHaveEarlier && [earlier, '.'],
+    );
+  }
+}
+
+/**
+ * @param {Linked[]} metrics
+ * @returns {HTMLElement} a disclosure with a searchable list
+ */
+function allOf(metrics) {
+  const list = h('ul');
+  const draw = () => {
+    const items = search(metrics, field.value).map(metric =>
+      h('li', {}, linkTo(metric), h('span', { class: 'message' }, metric.help)),
+    );
+    replace(list, items.length ? items : h('li', { class: 'soft' }, 'No metric has all these words.'));
+  };
+  const field = h('input', {
+    type: 'search',
+    placeholder: 'Filter',
+    'aria-label': 'Filter the metrics',
+    autocapitalize: 'none',
+    oninput: draw,
+  });
+  return h('details', { ontoggle: draw }, h('summary', {}, `All ${count(metrics.length, 'metric')}`), field, list);
 }

@@ -3,6 +3,8 @@ package scraper
 import (
 	"context"
 	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // roomTenths is the part of a limit up to which caches may grow during scrapes. The excess lets a scrape near the limit
@@ -36,6 +38,23 @@ func (a *account) watch(ctx context.Context) context.Context {
 	a.blameless = false
 	ctx, a.interrupt = context.WithCancelCause(ctx)
 	return ctx
+}
+
+// limits returns the limits that apply to the target.
+func (a *account) limits() targets.SeriesLimits {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	room := func(s *scope) int { return s.limit.series - s.charged.series }
+	shared := &b.node
+	if a.namespace.confined && room(&b.confined) < room(shared) {
+		shared = &b.confined
+	}
+	own := b.node.limit.series
+	for _, s := range a.namespace.scopes {
+		own = min(own, s.limit.series)
+	}
+	return targets.SeriesLimits{Namespace: own, Node: shared.limit.series, NodeSeries: shared.charged.series}
 }
 
 // charge returns the memory that the target has or may take at any time. The caller holds the budget's lock.

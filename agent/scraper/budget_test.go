@@ -268,6 +268,22 @@ func TestShortLabelsCountForTheirPlaceInABlock(t *testing.T) {
 	}
 }
 
+func TestStatusHasTheLimits(t *testing.T) {
+	for ofNamespace, want := range map[int]targets.SeriesLimits{
+		0:   {Namespace: 900, Node: 900, NodeSeries: 180},
+		200: {Namespace: 200, Node: 900, NodeSeries: 180},
+	} {
+		onNode(t, Config{MaxSeries: 1000, MaxNamespaceSeries: ofNamespace}, func(n *node) {
+			web := n.add("shop", "web", manySeries("a", 0, 100))
+			n.add("bank", "db", manySeries("a", 0, 80))
+			n.scrape()
+			if got := n.status(web).Limits; got != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+		})
+	}
+}
+
 func TestLargestNamespace(t *testing.T) {
 	onNode(t, Config{}, func(n *node) {
 		want := func(namespace string) {

@@ -59,6 +59,7 @@ func (s *Scraper) Statuses() []targets.Status {
 	all := make([]targets.Status, len(loops))
 	for i, l := range loops {
 		all[i] = *l.status.Load()
+		all[i].Limits = l.account.limits()
 		if other := slices.IndexFunc(loops, l.repeats); other >= 0 {
 			all[i].Notes = append(slices.Clip(all[i].Notes), l.noteOnRepeating(loops[other]))
 		}

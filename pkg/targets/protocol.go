@@ -137,6 +137,17 @@ type Status struct {
 	Largest []Count `json:"largest,omitempty"`
 	// Notes describe the samples that were not stored although the target is up.
 	Notes []string `json:"notes,omitempty"`
+	// Limits is zero for agents of ddd9cfb.
+	Limits SeriesLimits `json:"limits,omitzero"`
+}
+
+// SeriesLimits has the limits that apply to a target on its node, in series.
+type SeriesLimits struct {
+	// Namespace is the most that its namespace may have, if other namespaces leave room.
+	Namespace int `json:"namespace"`
+	// Node is the limit with the least room of those that it shares with other namespaces. NodeSeries is its usage.
+	Node       int `json:"node"`
+	NodeSeries int `json:"nodeSeries"`
 }
 
 // A Count is the number of a metric's series.

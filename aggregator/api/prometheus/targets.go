@@ -36,6 +36,8 @@ type targetsData struct {
 	Dropped       []target `json:"droppedTargets"`
 	// Monitors, which Prometheus lacks, is nil if scraping is off.
 	Monitors []*discovery.Pool `json:"monitors,omitzero"`
+	// Namespaces has the series of the scraped targets in Active.
+	Namespaces []delivery.NamespaceUsage `json:"namespaces,omitempty"`
 	// Notes describe the kinds of monitors that are not available.
 	Notes []string `json:"notes,omitempty"`
 	// LeftOut describes the monitors and targets that the caller may not see.

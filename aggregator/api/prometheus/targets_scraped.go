@@ -85,7 +85,26 @@ func (c *call) addScraped(ctx context.Context, s *promql.Session, of delivery.Se
 	data.Active = append(data.Active, all...)
 	data.Monitors = append([]*discovery.Pool{}, report.Pools...)
 	data.Notes = report.Notes
-	return report.Warnings, nil
+	data.Namespaces, err = visibleUsage(ctx, s, &report, !nodes.Empty())
+	return report.Warnings, err
+}
+
+// visibleUsage returns the series of each namespace, without the nodes and the other namespaces that the caller may not see.
+func visibleUsage(ctx context.Context, s *promql.Session, report *delivery.Report, seesNodes bool) ([]delivery.NamespaceUsage, error) {
+	pods, err := s.Scope(ctx).Samples(ctx, query.Subject{Pods: true})
+	if err != nil {
+		return nil, err
+	}
+	all := report.Namespaces()
+	for i := range all {
+		if !seesNodes {
+			all[i].OnNode.Node = ""
+		}
+		if !seesNodes || !pods.SeesAll() {
+			all[i].FullestNode = delivery.NodeUsage{}
+		}
+	}
+	return all, nil
 }
 
 func describeTarget(t *delivery.Target) target {

@@ -1,14 +1,19 @@
 // The monitors and their targets, with the problems first.
 import { h, replace, sentence } from '../dom.js';
+import { SeriesGrowth } from '../seriesgrowth.js';
+import { SeriesUsage } from '../seriesusage.js';
 import { keepOption, write } from '../state.js';
 import { Table } from '../table.js';
-import { count, moment } from '../units.js';
+import { count, inPageZone, moment } from '../units.js';
 
 // These limit the monitors of a section and the targets of a monitor, until the user requests more.
 const someMonitors = 50, someTargets = 20;
 
 // inView is the number of a monitor's failing targets that are visible without a click.
 const inView = 3;
+
+// truncation matches the warning of a response that omits targets.
+const truncation = /only \d+ of \d+ targets are listed/;
 
 /**
  * @typedef {object} Target An element of activeTargets in /api/v1/targets.
@@ -166,11 +171,17 @@ export class TargetsView {
       ],
     });
     this.metrics.element.id = 'largest';
-    this.element = h('div', {}, h('h1', {}, 'Targets', h('small', {}, 'now')), this.tools, this.warnings, this.lists, this.metrics.element);
+    this.usage = new SeriesUsage(page);
+    this.growth = new SeriesGrowth(page);
+    const { namespace } = page.state.options;
+    this.where = namespace ? { namespace } : {};
+    const scope = namespace && [`, in the namespace ${namespace}; `, h('a', { href: page.link('targets') }, 'all namespaces')];
+    this.element = h('div', {}, h('h1', {}, 'Targets', h('small', {}, 'now', scope)), this.tools, this.warnings, this.lists,
+      this.usage.element, this.growth.element, this.metrics.element);
   }
 
   async update() {
-    const { data, warnings = [] } = await this.page.get('targets', { kubelets: false });
+    const { data, warnings = [] } = await this.page.get('targets', { ...this.where, kubelets: false });
     if (!data.monitors) {
       this.page.showStatus('Scraping is off');
       replace(this.lists, h('p', {},
@@ -183,10 +194,12 @@ export class TargetsView {
     const remarks = [...notes, ...leftOut];
     this.warnings.hidden = !warnings.length && !remarks.length;
     this.warnings.replaceChildren(
-      ...warnings.map(text => h('li', { class: 'bad' }, sentence(text))),
+      ...warnings.map(text => h('li', { class: 'bad' }, sentence(inPageZone(text)))),
       ...remarks.map(text => h('li', { class: 'soft' }, sentence(text))));
     this.showStatus(warnings.length > 0);
     this.draw();
+    this.usage.show(data.namespaces ?? [], warnings.some(text => truncation.test(text)));
+    await this.growth.update(data.activeTargets);
   }
 
   /** @param {boolean} hasWarnings */

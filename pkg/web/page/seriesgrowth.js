@@ -1,0 +1,212 @@
+// @ts-check
+// The metrics whose number of series grew most.
+//
+// Counting all series of a large cluster is too expensive. The sizes of the scrapes select a few jobs, and only the
+// largest target of each is counted. That target may differ between the two times, so growth is seen across a rollout.
+import { now, ownFailure } from './api.js';
+import { h, sentence } from './dom.js';
+import { newestSlot } from './history.js';
+import { selectorFor } from './metricquery.js';
+import { equals, matchers, oneOf, plainWarning } from './promql.js';
+import { lateStart } from './retention.js';
+import { write } from './state.js';
+import { Table } from './table.js';
+import { moment } from './units.js';
+
+/**
+ * @typedef {{metric: Labels, value: Sample}} Point
+ * @typedef {{labels: Labels, confined?: boolean, largestMetrics?: {metric: string, series: number}[]}} Target
+ * @typedef {{labels: Labels, counts: Map<string, number>}} Counted A target with the series of each metric.
+ * @typedef {{metric: string, job: string, before?: number, after: number, selector: string}} Row
+ */
+
+const scrapeSize = 'scrape_samples_post_metric_relabeling';
+
+/** The number of jobs whose metrics are counted. */
+const maxJobs = 10;
+
+/** The time between two refreshes, and that in which a new installation has scraped all targets, in seconds. */
+const interval = 300;
+
+/** Matches the metrics that an agent adds to each target. */
+const ofAgent = /^(up|scrape_(duration_seconds|samples_scraped|samples_post_metric_relabeling|series_added))$/;
+
+/** @param {Labels} labels */
+const jobOf = ({ namespace, job }) => (namespace && !job.startsWith(`${namespace}/`) ? `${namespace}/${job}` : job);
+
+/**
+ * A trusted target may set the namespace of its series, so that is not compared.
+ * @param {Labels} a
+ * @param {Labels} b
+ */
+const isSameTarget = (a, b) => a.job === b.job && a.instance === b.instance;
+
+/**
+ * @param {Point[]} points
+ * @param {...string} names
+ * @returns {string} matchers for the values that the points have
+ */
+const anyOf = (points, ...names) =>
+  names
+    .map(name =>
+      oneOf(
+        name,
+        points.map(({ metric }) => metric[name] ?? ''),
+      ),
+    )
+    .join(', ');
+
+/** @param {Row} row */
+const growthOf = ({ before = 0, after }) => after - before;
+
+/**
+ * @param {Counted} target
+ * @param {Counted | undefined} earlier
+ * @param {Target[]} listed
+ * @returns {Row[]}
+ */
+function compare({ labels, counts }, earlier, listed) {
+  const { confined, largestMetrics = [] } = listed.find(target => isSameTarget(target.labels, labels)) ?? {};
+  // A target that has grown beyond a limit has no stored series, but its agent reports the largest metrics.
+  const current = counts.size ? counts : new Map(largestMetrics.map(({ metric, series }) => [metric, series]));
+  const { namespace, job } = labels;
+  return [...current].map(([metric, after]) => ({
+    metric,
+    job: jobOf(labels),
+    before: earlier?.counts.size ? (earlier.counts.get(metric) ?? 0) : undefined,
+    after,
+    selector: selectorFor(metric, matchers(confined ? { namespace, job } : { job })),
+  }));
+}
+
+export class SeriesGrowth {
+  due = 0;
+  /** @type {Set<string>} */
+  warnings = new Set();
+  /** @type {Table<Row>} */
+  table = new Table({
+    title: 'Metrics that grew most',
+    sort: 'growth',
+    option: 'grown',
+    text: row => `${row.metric} ${row.job}`,
+    columns: [
+      { key: 'metric', title: 'Metric', value: row => row.metric, cell: row => this.name(row) },
+      {
+        key: 'before',
+        title: 'Then',
+        number: true,
+        value: row => row.before,
+        cell: row => row.before?.toLocaleString('en') ?? 'no data',
+      },
+      {
+        key: 'after',
+        title: 'Now',
+        number: true,
+        value: row => row.after,
+        cell: row => row.after.toLocaleString('en'),
+      },
+      {
+        key: 'growth',
+        title: 'Growth',
+        number: true,
+        value: growthOf,
+        cell: row => `+${growthOf(row).toLocaleString('en')}`,
+      },
+    ],
+  });
+  element = h('div', { id: 'grown' }, this.table.element);
+
+  /** @param {Page} page */
+  constructor(page) {
+    this.page = page;
+  }
+
+  /** @param {Target[]} listed */
+  async update(listed) {
+    if (now() < this.due || !listed.length) return;
+    const { time } = this.page.state;
+    const end = newestSlot();
+    const wanted = time.start ?? end - time.seconds;
+    const oldest = lateStart({ start: wanted - interval, seconds: 0 });
+    const start = Math.floor(oldest ? oldest + interval : wanted);
+    if (start >= end) return;
+    const title = `Metrics that grew most since ${moment(start)}`;
+    this.warnings.clear();
+    try {
+      const rows = await this.load(start, end, listed);
+      const text = rows.length
+        ? `These are the series of a job's largest target, for up to ${maxJobs} jobs.`
+        : 'No growth was found in the largest target of any job.';
+      const warnings = [...this.warnings].map(warning => h('span', { class: 'below warm' }, sentence(warning)));
+      this.table.show(rows, { title, note: [text, warnings] });
+    } catch (error) {
+      this.table.show([], {
+        title,
+        note: h('span', { class: 'bad' }, `The query failed: ${ownFailure(error).message}`),
+      });
+    }
+    this.due = now() + interval;
+  }
+
+  /**
+   * @param {number} start
+   * @param {number} end
+   * @param {Target[]} listed
+   */
+  async load(start, end, listed) {
+    const { namespace } = this.page.state.options;
+    const sizes = selectorFor(scrapeSize, namespace ? equals('namespace', namespace) : '');
+    const current = `max by (namespace, job) (${sizes})`;
+    const earlier = `max by (namespace, job) (${sizes} offset ${end - start}s)`;
+    // A new job has grown from nothing, whereas the size of one that was down is unknown.
+    const growth = `${current} - (${earlier} > 0) or (${current} unless ${earlier})`;
+    const jobs = await this.query(`topk(${maxJobs}, (${growth}) > 0)`, end);
+    if (!jobs.length) return [];
+    const [before, after] = await Promise.all([this.count(jobs, start), this.count(jobs, end)]);
+    const rows = [...after].flatMap(([job, target]) => compare(target, before.get(job), listed));
+    return rows.filter(row => growthOf(row) > 0);
+  }
+
+  /**
+   * @param {Point[]} jobs
+   * @param {number} time
+   * @returns {Promise<Map<string, Counted>>} the largest target of each job
+   */
+  async count(jobs, time) {
+    const wanted = jobs.map(({ metric }) => jobOf(metric));
+    const largest = await this.query(
+      `topk by (namespace, job) (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`,
+      time,
+    );
+    const targets = largest.filter(({ metric }) => wanted.includes(jobOf(metric)));
+    const counted = new Map();
+    if (!targets.length) return counted;
+    const all = await this.query(`count by (__name__, job, instance) ({${anyOf(targets, 'job', 'instance')}})`, time);
+    for (const { metric: labels } of targets) {
+      const own = all.filter(({ metric }) => isSameTarget(metric, labels) && !ofAgent.test(metric.__name__));
+      const counts = new Map(own.map(({ metric, value }) => [metric.__name__, Number(value[1])]));
+      counted.set(jobOf(labels), { labels, counts });
+    }
+    return counted;
+  }
+
+  /**
+   * @param {string} query
+   * @param {number} time
+   */
+  async query(query, time) {
+    /** @type {Prometheus<{result: Point[]}>} */
+    const { data, warnings = [] } = await this.page.get('query', { query, time });
+    for (const warning of warnings) this.warnings.add(plainWarning(warning));
+    return data.result;
+  }
+
+  /**
+   * @param {Row} row
+   * @returns {Child}
+   */
+  name({ metric, job, selector }) {
+    const href = write({ path: ['query'], time: this.page.state.time, options: { q: `count(${selector})` } });
+    return [h('a', { href }, metric), h('small', { class: 'below' }, job)];
+  }
+}

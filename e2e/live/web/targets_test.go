@@ -49,9 +49,8 @@ func testTargets(b *tab, s *story) {
 	await(b, `window.refusal ?? 0`, http.StatusForbidden)
 	eval[any](b, `sessionStorage.clear()`)
 
-	// Aggregators learn the names of metrics some time after the first scrape.
 	visit(b, s.page+"/#/query")
-	await(b, `(fetch("api/v1/metadata?metric=http_requests_total").then(r => r.text()).then(t => { window.known = t.includes("counter"); }), window.known === true)`, true)
+	b.awaitMetadata()
 	b.write("http_requests_t")
 	u.find("#completions [role=option]", "Requests that were served")
 
@@ -60,6 +59,43 @@ func testTargets(b *tab, s *story) {
 	b.shows("#largest", markup)
 	await(b, `document.images.length`, 0)
 	b.open("about:blank")
+}
+
+// halvePast halves the results for earlier times, because no metric of the demo grows.
+const halvePast = `{
+	const send = window.fetch;
+	window.fetch = (address, options) => {
+		const url = new URL(address, location.href);
+		const query = url.searchParams.get("query");
+		const isPast = url.searchParams.get("time") < Date.now() / 1000 - 600;
+		if (query) url.searchParams.set("query", isPast ? query + " / 2" : query.replace(/offset \d+s\)/g, "$& / 2"));
+		return send(url, options);
+	};
+}; 0`
+
+func testSeriesUsage(b *tab, s *story) {
+	u := visit(b, s.page+"/#/targets?range=6h")
+	u.find("#coverage", "5 of 6 targets up")
+	b.shows("#usage", "shop", "of 45,000", "node-", "Its fullest node", "without 1 target that is not up")
+	b.shows("#grown", "No growth was found")
+	eval[int](b, halvePast)
+	u.follow("#usage a", "shop")
+	b.shows("#grown tbody tr", "http_request_duration_seconds_bucket", "shop/")
+	await(b, `(([, then, now]) => now.innerText / then.innerText)(document.querySelector("#grown tbody tr").cells)`, 2.0)
+	b.pictures("series")
+
+	b.open(s.tenants)
+	await(b, heading, "Sign in")
+	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
+	await(b, heading, "Namespaces")
+	defer eval[any](b, `sessionStorage.clear()`)
+	u = visit(b, s.tenants+"/#/targets")
+	await(b, `document.querySelectorAll("#usage tbody tr").length`, 1)
+	b.shows("#usage", "shop", "of 45,000")
+	await(b, `/node-|fullest/.test(`+text("#usage")+`)`, false)
+	eval[int](b, halvePast)
+	u.follow("#usage a", "shop")
+	b.shows("#grown tbody tr", "shop/")
 }
 
 func testScrapingOff(b *tab, f *fleet) {

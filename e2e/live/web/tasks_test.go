@@ -122,6 +122,8 @@ func testAlerts(b *tab, s *story) {
 	b.shows("#alerts dl", "severity", "critical")
 	u.find("#alerts .legend", s.incident("crash_loop").Container)
 	b.shows("#alerts .command", "silence set pod/"+s.incident("crash_loop").Pod+" -n shop --alert=ContainerCrashLooping")
+	b.shows("#alerts li", "This silences every ContainerCrashLooping of the pod", "all its containers")
+	await(b, text("#alerts ol")+`.includes("Watchdog")`, false) // The home page does not count it.
 	b.shows("#alert-history", "fired in this time range", "to now")
 	b.pictures("alerts")
 
@@ -142,7 +144,7 @@ func testThrottled(b *tab, s *story) {
 	b.shows("#problems li[data-type=throttled]", "% of its CPU periods", "limit of 200m")
 	u.follow("#problems li[data-type=throttled] a", slow.Pod)
 	b.shows(".collected", "CPU throttling", slow.Container, "Disk I/O", "written")
-	await(b, `Math.abs(document.querySelector(".collected .legend b").innerText - 80) < 5`, true)
+	await(b, `Math.abs(parseFloat(document.querySelector(".collected .legend b").innerText) - 80) < 5`, true)
 	await(b, status, "complete")
 
 	visit(b, s.page+slow.workloadPath()+"?range=6h")
@@ -244,7 +246,8 @@ func testQuery(b *tab, s *story) {
 	u.goTo(fmt.Sprintf("%d to %d", spike.From, spike.At))
 	u.follow("#views a", "Query")
 	b.write("container_memory_wor") // the field has the focus
-	u.click("#completions [role=option]", metric)
+	u.find("#completions [role=option]", metric)
+	b.write(kb.Tab)
 	await(b, `document.querySelector("#query textarea").value`, metric)
 	u.navigate(func() { b.write(`{pod="` + spike.Pod + `",container="` + spike.Container + `"}` + kb.Enter) })
 	await(b, status, "complete")

@@ -53,6 +53,7 @@ func (g *group) result(q *model.Query, missing map[string]bool, lowerLimits bool
 	for i := range w.Containers {
 		w.Containers[i].Recommended = g.recommend(all.Spec, w.Containers[i].Name, lowerLimits)
 	}
+	keepRoomForPeaks(&w)
 	nodes.confine(&w, all.Spec)
 	w.Notes = append(w.Notes, caveats(&w, all.Spec)...)
 	for i := range w.Containers {

@@ -10,13 +10,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Rule states how recommendations are computed. docs/workloads.md quotes it.
-const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
-	"A CPU limit is never added or lowered, and a memory limit only on request. A raise that fits no current node is omitted. " +
-	"If a pod was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
-	"and the CPU limit is at least 25 % above that pod's. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
-	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
-	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
+// Rule states how recommendations are computed, with a paragraph on each line. docs/workloads.md quotes it.
+const Rule = "A request is the 95th percentile of the usage plus 15 %, and at least 10m and 16Mi. " +
+	"A limit is the peak plus 25 %, and at least the request. Limits are only raised, unless you choose to lower or add memory limits. " +
+	"A raise that fits no current node is omitted.\n" +
+	"The usage is that of the current image. It needs 20 samples, which span an hour or include a completed pod.\n" +
+	"Memory must cover peaks. If the peak of any image is more than twice the new request, the request is not lowered below that peak. " +
+	"After an OOM kill, the request is at least the limit that was hit, and the new limit is at least 50 % above that.\n" +
+	"Throttling hides the need for CPU. If a pod was throttled in more than 5 % of its periods, " +
+	"the request is not lowered, and the limit is at least 25 % above that pod's."
 
 const (
 	// The margins, in percent. Samples miss short peaks, so a limit has the larger one. An OOM kill shows

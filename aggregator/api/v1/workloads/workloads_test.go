@@ -221,7 +221,8 @@ func TestRecommendationHasThePosition(t *testing.T) {
 
 func TestManualQuotesTheRule(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/workloads.md")
-	if err != nil || !strings.Contains(strings.ReplaceAll(string(page), "\n> ", " "), Rule) {
+	unquoted := strings.NewReplacer("\n>\n> ", "\n", "\n> ", " ").Replace(string(page))
+	if err != nil || !strings.Contains(unquoted, Rule) {
 		t.Errorf("docs/workloads.md does not quote the rule: %v", err)
 	}
 }

@@ -19,7 +19,7 @@ export function recommendation(reload, workload, { recommendationRule, throttlin
   const others = containers.filter(({ recommended }) => !recommended).map(({ name }) => name);
   const heading = h('h2', {}, 'Recommendation');
   const caveats = notes.map(note => h('p', { class: fitsNoNode ? 'bad' : 'warm' }, note));
-  const rule = h('p', {}, h('small', {}, recommendationRule));
+  const rule = recommendationRule ? ruleDisclosure(recommendationRule) : '';
   if (!advised.length) {
     return [heading, caveats, h('p', {}, 'This time range has too few samples of the current image.', longer), rule];
   }
@@ -37,6 +37,16 @@ export function recommendation(reload, workload, { recommendationRule, throttlin
   const bodies = advised.map(container => rows(container, containers.length > 1));
   const table = h('table', {}, h('thead', {}, h('tr', {}, titles)), bodies);
   return [heading, table, caveats, h('p', {}, basis), limitsSwitch(reload), yaml(workload), rule];
+}
+
+/**
+ * @param {string} rule with a paragraph on each line
+ * @returns {Child} a disclosure that is open if the one that it replaces is
+ */
+function ruleDisclosure(rule) {
+  const open = document.querySelector('#recommendation details[open]') !== null;
+  const paragraphs = rule.split('\n').map(text => h('p', {}, text));
+  return h('details', { open }, h('summary', { class: 'soft' }, 'How this is computed'), paragraphs);
 }
 
 /** @param {WorkloadContainer[]} containers */

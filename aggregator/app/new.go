@@ -180,7 +180,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
 		throttled := throttling.Reader{Fleet: source}
-		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects}
+		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects, Objects: source}
 		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Search: alerting.leaks}
 		happened := timeline.Source{Fleet: source}
 		served := &traffic.Source{Workloads: objects, Revisions: objects, Trusted: append([]string{monitor.SystemNamespace}, cfg.Alerts.Rules.TrustedNamespaces...)}

@@ -41,6 +41,8 @@ type Source struct {
 	Throttling Throttling
 	// Nodes, if not nil, keeps recommendations within the sizes of nodes.
 	Nodes hardware.Source
+	// Objects, if not nil, supplies the autoscalers that a recommendation would affect.
+	Objects Objects
 }
 
 // check returns an error if the caller may not read a namespace, or if Pods are not watched.

@@ -69,6 +69,9 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 		}
 		return m.seenLater, err
 	})
+	if err == nil {
+		err = s.noteAutoscalers(ctx, q.Namespace, result.Workloads)
+	}
 	endsNow := q.To >= time.Now().Add(-sameNodes).Unix()
 	if err == nil && q.Namespace == "" && nodes.visible && endsNow {
 		result.Sum.Allocatable = nodes.total

@@ -152,3 +152,30 @@ func FuzzTemplate(f *testing.F) {
 		}
 	})
 }
+
+func TestBuiltinDescriptions(t *testing.T) {
+	descriptions := map[string]string{}
+	for _, g := range append(rule.Builtin(), rule.BuiltinOfScraping()...) {
+		for _, r := range g.Rules {
+			descriptions[r.Alert] = r.Annotations["description"]
+		}
+	}
+	object := labels.FromStrings("namespace", "shop", "deployment", "web", "persistentvolumeclaim", "data", "job", "web")
+	for _, tt := range []struct {
+		alert  string
+		value  float64
+		prefix string
+	}{
+		{"DeploymentReplicasMissing", 0, "Deployment shop/web has no available pod."},
+		{"DeploymentReplicasMissing", 2.0 / 3, "Deployment shop/web has only 67% of its pods available."},
+		{"VolumeAlmostFull", 0.04005, "Volume shop/data has 4% of its space left."},
+		{"VolumeAlmostFull", 0.00312, "Volume shop/data has 0.3% of its space left."},
+		{"ScrapeTargetDown", 1, "Rollcall cannot scrape 1 target of the job web in shop."},
+		{"ScrapeTargetDown", 2, "Rollcall cannot scrape 2 targets of the job web in shop."},
+	} {
+		got := newExpander(t.Context(), false).expand(descriptions[tt.alert], prom.Sample{F: tt.value, Metric: object}, time.Unix(0, 0))
+		if !strings.HasPrefix(got, tt.prefix) {
+			t.Errorf("got %q, want %q", got, tt.prefix)
+		}
+	}
+}

@@ -11,6 +11,7 @@
 # - Aggregate away the labels that can change while an alert fires, such as uid and reason.
 # - End a rule about samples with its exceptions about objects, each after "unless". They are left out if their kind is not watched.
 # - A rule without "for" also starts alerts while data has holes, so missing data must not make it match.
+# - Round a share in a description with printf. humanizePercentage alone prints four digits.
 # - Do not read ALERTS. It also has the alerts of tenants, and a false alert would keep itself firing.
 #
 # The package problems adds facts to some descriptions. e2e/simulated/testdata/troubles.yaml compares its checks with these rules.
@@ -183,7 +184,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A Deployment lacks more than a tenth of its pods, outside a rollout.
-      description: Only {{ humanizePercentage $value }} of the pods of Deployment {{ $labels.namespace }}/{{ $labels.deployment }} are available.
+      description: Deployment {{ $labels.namespace }}/{{ $labels.deployment }} has {{ if $value }}only {{ printf "%.2f" $value | humanizePercentage }} of its pods available{{ else }}no available pod{{ end }}.
       action: Check the readiness of its pods. If pods do not exist, read the events of its ReplicaSet.
       link: *deployment
 
@@ -348,7 +349,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A namespace uses 95 % of its quota of CPU, memory, storage or pods.
-      description: Namespace {{ $labels.namespace }} uses {{ humanizePercentage $value }} of {{ $labels.resource }} in quota {{ $labels.resourcequota }}.
+      description: Namespace {{ $labels.namespace }} uses {{ printf "%.2f" $value | humanizePercentage }} of {{ $labels.resource }} in quota {{ $labels.resourcequota }}.
       action: Raise the quota, or lower the usage. At the quota, rollouts and autoscalers cannot create pods.
       link: *namespace
 
@@ -403,7 +404,7 @@ groups:
     labels: {severity: info}
     annotations:
       summary: A container reaches its CPU limit more than half of the time.
-      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} is throttled in {{ humanizePercentage $value }} of its CPU periods.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} is throttled in {{ printf "%.2f" $value | humanizePercentage }} of its CPU periods.
       action: If it is too slow, raise or remove its CPU limit, or add replicas.
       link: *pod
 
@@ -415,7 +416,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Less than 5 % of a node's memory is available.
-      description: Only {{ humanizePercentage $value }} of the memory of node {{ $labels.node }} is available.
+      description: Node {{ $labels.node }} has {{ printf "%.3f" $value | humanizePercentage }} of its memory left.
       action: Find the pods that use more than they request, and raise their requests so that the scheduler spreads them.
       link: *node
 
@@ -427,7 +428,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A node uses more than 95 % of its CPU.
-      description: Node {{ $labels.node }} uses {{ humanizePercentage $value }} of its cores.
+      description: Node {{ $labels.node }} uses {{ printf "%.2f" $value | humanizePercentage }} of its cores.
       action: Find the pods that use more than they request, and raise their requests or add nodes.
       link: *node
 
@@ -464,7 +465,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Less than 5 % of a writable volume is available.
-      description: Only {{ humanizePercentage $value }} of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is available.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has {{ printf "%.3f" $value | humanizePercentage }} of its space left.
       action: &growVolume Delete data, or raise the storage request of the claim.
       link: *namespace
 
@@ -489,7 +490,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Less than 5 % of a writable volume's inodes are free.
-      description: Only {{ humanizePercentage $value }} of the inodes of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} are free.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has {{ printf "%.3f" $value | humanizePercentage }} of its inodes left.
       action: &moreInodes Delete small files, or raise the storage request of the claim.
       link: *namespace
 
@@ -505,7 +506,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Less than 10 % of a node's file system is available.
-      description: Only {{ humanizePercentage $value }} of {{ $labels.mountpoint }} on node {{ $labels.node }} is available.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} has {{ printf "%.3f" $value | humanizePercentage }} of its space left.
       action: &growDisk Find the pods with large logs or ephemeral storage, remove unused images, or enlarge the disk.
       link: *node
 
@@ -524,7 +525,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Less than 5 % of the inodes of a node's file system are free.
-      description: Only {{ humanizePercentage $value }} of the inodes of {{ $labels.mountpoint }} on node {{ $labels.node }} are free.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} has {{ printf "%.3f" $value | humanizePercentage }} of its inodes left.
       action: &findFiles Find the directory with the most files with du --inodes, and remove unused images.
       link: *node
 
@@ -541,7 +542,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A container uses more than 100 MB, and more than 95 % of its memory limit.
-      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} uses {{ humanizePercentage $value }} of its memory limit.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} uses {{ printf "%.2f" $value | humanizePercentage }} of its memory limit.
       action: Raise the limit before the container is killed, or find out why its memory grows.
       link: *pod
 
@@ -561,7 +562,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A volume will be full within 12 hours at its current rate.
-      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is filling up, and {{ humanizePercentage $value }} of it is available.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is filling up, and {{ printf "%.2f" $value | humanizePercentage }} of it is available.
       action: *growVolume
       link: *namespace
 
@@ -580,7 +581,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A volume will have no free inodes within 12 hours at its current rate.
-      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is running out of inodes, and {{ humanizePercentage $value }} of them are free.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is running out of inodes, and {{ printf "%.2f" $value | humanizePercentage }} of them are free.
       action: *moreInodes
       link: *namespace
 
@@ -596,7 +597,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A node's file system will be full within 6 hours at its current rate.
-      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is filling up, and {{ humanizePercentage $value }} of it is available.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is filling up, and {{ printf "%.2f" $value | humanizePercentage }} of it is available.
       action: *growDisk
       link: *node
 
@@ -611,7 +612,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A node's file system will have no free inodes within 6 hours at its current rate.
-      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is running out of inodes, and {{ humanizePercentage $value }} of them are free.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is running out of inodes, and {{ printf "%.2f" $value | humanizePercentage }} of them are free.
       action: *findFiles
       link: *node
 

@@ -10,6 +10,6 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A target has been down for 15 minutes.
-      description: The job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}{{ end }} has {{ $value }} of its targets down. Alerts about their metrics cannot start.
+      description: Rollcall cannot scrape {{ $value }} target{{ if gt $value 1.0 }}s{{ end }} of the job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}{{ end }}. Alerts that need the missing metrics will not fire.
       action: Read the errors with kubectl rollcall targets.
       link: /targets

@@ -227,8 +227,8 @@ export class WorkloadsView {
   name({ workload, container }) {
     const { namespace, kind, name } = workload;
     const { covered, oomKills = 0, recommended, overProvisioned } = container;
-    // The server rounds the share up.
-    let span = covered < most * this.covered ? `, at most ${duration(covered * this.page.state.time.seconds)}` : '';
+    // The share counts in 64ths of the time range, which is too coarse for the duration of a Job.
+    let span = covered < most * this.covered ? ', part of the time' : '';
     if (!covered) span = ', no samples';
     const tags = [
       [workload.fitsNoNode && 'fits no node', 'bad'],

@@ -193,7 +193,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{
 				Fleet: source, Throttling: throttled, Leaks: growing, Rollouts: rollouts, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-				Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log,
+				Allocatable: kube.Allocatable, Shortages: limits.Shortages, Onsets: growing, Log: log,
 			},
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
 		}, source)

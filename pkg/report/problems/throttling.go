@@ -5,9 +5,9 @@ import "fmt"
 const (
 	// ThrottlingWindow is the time over which throttling is measured, in seconds.
 	ThrottlingWindow = 300
-	// throttledShare is the share of throttled periods above which throttling is a problem. The alert
+	// ThrottledShare is the share of throttled periods above which throttling is a problem. The alert
 	// CPUThrottlingHigh of kubernetes-mixin has the same.
-	throttledShare = 0.25
+	ThrottledShare = 0.25
 	// FewThrottled is the number of throttled periods below which their share does not matter. Periods
 	// are counted only while a container has work, so a short burst of an idle one has a high share.
 	FewThrottled = 100
@@ -35,7 +35,7 @@ func (t *Throttling) Exceeds(share float64) bool {
 }
 
 // High reports whether the counts of [ThrottlingWindow] are a problem.
-func (t *Throttling) High() bool { return t.Exceeds(throttledShare) }
+func (t *Throttling) High() bool { return t.Exceeds(ThrottledShare) }
 
 // throttled finds the containers that their CPU limit slows down.
 func throttled(f *Facts) (all []Problem) {

@@ -1,5 +1,5 @@
-// Package trends reports how full volumes are, and which volumes and containers grow steadily. It reads them with
-// PromQL, so its values are those of the built-in alerts.
+// Package trends reports how full volumes are, which volumes and containers grow steadily, and when a problem began.
+// It reads them with PromQL, so its values are those of the built-in alerts.
 package trends
 
 import (

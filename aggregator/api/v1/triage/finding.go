@@ -65,6 +65,7 @@ func (r *run) find(ctx context.Context) (finding, error) {
 	}
 	list := problems.Find(&r.facts, r.request.Limit)
 	list.Problems = slices.Clone(list.Problems) // frees those beyond the limit
+	r.addOnsets(ctx, list.Problems)
 	list.Unchecked = r.unchecked
 	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && len(r.covered.Unwatched) == 0
 	return finding{list, r.covered}, nil

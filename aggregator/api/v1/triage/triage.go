@@ -52,8 +52,9 @@ type Alerts interface {
 type Source struct {
 	Fleet      Fleet
 	Throttling Throttling
-	// Leaks, Rollouts and Alerts may be nil.
+	// Leaks, Onsets, Rollouts and Alerts may be nil.
 	Leaks    Leaks
+	Onsets   Onsets
 	Rollouts Rollouts
 	Alerts   Alerts
 	// Resolution is the sampling interval.
@@ -69,6 +70,7 @@ type Source struct {
 
 	fetches     cache[fetched]
 	leaks       cache[foundLeaks]
+	onsets      cache[int64]
 	regressions cache[foundRegressions]
 	findings    cache[finding]
 }

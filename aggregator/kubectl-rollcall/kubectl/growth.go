@@ -45,6 +45,9 @@ func (g *growing) growthText(p period, now time.Time) string {
 		text := fmt.Sprintf("The memory of %s %s by %s an hour", c.Name, grows, obs.Bytes(int64(c.PerHour)))
 		if c.FullAt != 0 {
 			text += ", and " + reaches + " its limit at about " + estimate(c.FullAt, now)
+			if p.end.IsZero() {
+				text += " if that continues"
+			}
 		}
 		sentences = append(sentences, text+".")
 	}

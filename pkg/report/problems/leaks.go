@@ -1,11 +1,17 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
+
+// shortestLeak is the shortest run whose OOM kill suggests a leak, in seconds. An earlier kill suggests a costly start.
+const shortestLeak = 1800
 
 // LeakLimit returns the memory limit of a running container, in bytes, or 0 if it has none of its own.
 func (f *Facts) LeakLimit(pod Name, container string) float64 {
@@ -17,7 +23,14 @@ func (f *Facts) LeakLimit(pod Name, container string) float64 {
 }
 
 // leaks finds the containers whose memory will soon reach their limit.
+//
+// Steady growth is not enough. A healthy JVM touches new pages of its heap at a constant rate, often for hours, and
+// stops without slowing down first. So the container must have hit its limit before, or be near it.
 func leaks(f *Facts) (all []Problem) {
+	if len(f.Growing) == 0 {
+		return nil
+	}
+	outgrown := f.outgrownLimits()
 	for _, c := range f.Growing {
 		pod := Name{c.Namespace, c.Pod}
 		limit := f.LeakLimit(pod, c.Name)
@@ -28,6 +41,9 @@ func leaks(f *Facts) (all []Problem) {
 		if statusOf(o, c.Name).Running > c.Since { // The growth is that of an earlier run.
 			continue
 		}
+		if outgrown[programOf(pod, o, c.Name)] < limit && !f.isNearLimit(pod, c.Name) {
+			continue
+		}
 		p := aboutPod(pod, o, c.Name, MemoryLeak, Warning)
 		p.Since, p.FullAt, p.weight = c.Since, c.FullAt, -float64(c.FullAt)
 		p.Detail = fmt.Sprintf("The memory of container %s grows by %s an hour, and reaches its limit of %s %s.",
@@ -35,6 +51,44 @@ func leaks(f *Facts) (all []Problem) {
 		all = append(all, p)
 	}
 	return all
+}
+
+// A program is a container in the pods of a workload that have the same image.
+type program struct {
+	subject
+	image string
+}
+
+func programOf(pod Name, o *state.Object, container string) program {
+	return program{subject{pod.Namespace, o.Workload(pod.Name), container}, specOf(o, container).Image}
+}
+
+// outgrownLimits returns the highest memory limit of the current containers whose last run ended in a late OOM kill, in bytes.
+func (f *Facts) outgrownLimits() map[program]float64 {
+	limits := map[program]float64{}
+	for pod, o := range f.Pods {
+		for i := range o.Pod.Containers {
+			c := &o.Pod.Containers[i]
+			last := cmp.Or(c.Terminated, c.Last)
+			wasKilledLate := last != nil && last.Reason == state.OOMKilled && length(last) >= shortestLeak
+			if wasKilledLate {
+				key := programOf(pod, o, c.Name)
+				limits[key] = max(limits[key], specOf(o, c.Name).Limits.Of("memory"))
+			}
+		}
+	}
+	return limits
+}
+
+// isNearLimit reports whether a container's newest sample is at the share [Full] of its limit.
+func (f *Facts) isNearLimit(pod Name, container string) bool {
+	return slices.ContainsFunc(f.Memory, func(m Memory) bool {
+		if m.Pod != pod || m.Container != container {
+			return false
+		}
+		limit := f.Limit(&m)
+		return limit > 0 && float64(m.Bytes) >= Full*limit
+	})
 }
 
 // inAbout returns a phrase such as "in about 2 h 10 min".

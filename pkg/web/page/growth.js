@@ -25,12 +25,13 @@ export function estimate(time) {
 
 /**
  * @param {Growth} growth of memory
- * @returns {string} a phrase such as "grows by 117 MiB an hour, and reaches its limit at about 19:00"
+ * @returns {string} a phrase such as "grows by 117 MiB an hour, and reaches its limit at about 19:00 if that continues"
  */
 export function growsBy({ perHour, fullAt }) {
   const isPast = (here().time.end ?? Infinity) < now() - 600;
   const [grows, reaches] = isPast ? ['grew', 'would have reached'] : ['grows', 'reaches'];
-  const limit = fullAt ? `, and ${reaches} its limit at about ${estimate(fullAt)}` : '';
+  const condition = isPast ? '' : ' if that continues';
+  const limit = fullAt ? `, and ${reaches} its limit at about ${estimate(fullAt)}${condition}` : '';
   return `${grows} by ${brief(bytes, perHour)} an hour${limit}`;
 }
 

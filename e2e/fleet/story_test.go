@@ -71,6 +71,7 @@ func checkStory(r *running) {
 	for _, i := range listed.Incidents {
 		incidents[i.Name] = i
 	}
+	checkStarts(r, incidents)
 
 	var day struct {
 		Events []struct {

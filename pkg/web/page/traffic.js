@@ -69,7 +69,7 @@ export class TrafficCharts {
         href: write({ ...state, options: { ...state.options, by } }),
         'data-key': `by ${by ?? 'nothing'}`,
         'aria-current': by === this.by ? 'true' : null,
-        onclick: (/** @type {MouseEvent} */ event) => this.choose(event, by),
+        onclick: (/** @type {Event} */ event) => this.choose(event, by),
       };
       return h('a', attributes, by ?? 'nothing');
     });
@@ -78,11 +78,12 @@ export class TrafficCharts {
 
   /**
    * Splits the charts without loading the rest of the view again.
-   * @param {MouseEvent} event
+   * @param {Event} event
    * @param {string} [by]
    */
   choose(event, by) {
-    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    const opensTab = event instanceof MouseEvent && (event.ctrlKey || event.metaKey || event.shiftKey);
+    if (opensTab) return;
     event.preventDefault();
     this.by = by;
     this.colors.clear();

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -38,7 +39,7 @@ func (r *reader) addCharts(ctx context.Context, f feed, w *apiv1.Workload, p, se
 	all := f.selector(w, nil)
 	counter := charter{feed: f, workload: w, shape: r.shapeOf(ctx, f, all, f.requests(), p)}
 	counter.mayRepeat = f.hasTwinServices || len(counter.shape[targets.JobLabel]) > 1
-	counter.window = max(minWindow, lengthOf(p)/windowsPerChart/60*60)
+	counter.window = max(minWindow, 60*int64(math.Round(float64(lengthOf(p))/windowsPerChart/60)))
 	if counter.shape.has(targets.JobLabel, ".*-slow") {
 		counter.window = max(counter.window, slowWindow)
 	}

@@ -77,9 +77,9 @@ export class WorkloadView {
     const { pods, podsEnded, podsMissing, containers } = workload, kills = containers.reduce((sum, { oomKills = 0 }) => sum + oomKills, 0);
     this.revisions.show(workload);
     this.traffic.describe(workload, response.trafficWarnings);
-    const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range. ` : `The workload has ${count(pods, 'pod')}. `;
+    const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range` : `The workload has ${count(pods, 'pod')}`;
     replace(this.verdict, workload.verdict && `${workload.verdict} `, size,
-      podsEnded ? `${count(podsEnded, 'earlier pod')} ended. ` : '',
+      podsEnded ? `, and ${count(podsEnded, 'other has', 'others have')} ended. ` : '. ',
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => container.overProvisioned) ? 'It is over-provisioned: it requests far more than it uses. ' : '',

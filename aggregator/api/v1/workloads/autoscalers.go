@@ -38,7 +38,7 @@ func (s *Source) noteAutoscalers(ctx context.Context, namespace string, all []ap
 	now := time.Now().Unix()
 	f := state.Filter{Period: period.Period{From: now, To: now + 1}, Kinds: []state.Kind{state.KindAutoscaler}, Namespace: namespace}
 	targets := map[name][]utilizationTarget{}
-	_, err := s.Objects.Current(ctx, f, func(log state.Log) {
+	unwatched, err := s.Objects.Current(ctx, f, func(log state.Log) {
 		for i := range log.Histories {
 			if h := &log.Histories[i]; h.Ended() == 0 {
 				scaled, own := parseAutoscaler(h)
@@ -51,6 +51,9 @@ func (s *Source) noteAutoscalers(ctx context.Context, namespace string, all []ap
 	}
 	for i := range all {
 		w := &all[i]
+		if len(unwatched) > 0 && w.Patch != "" {
+			w.Notes = append(w.Notes, "Autoscalers are not watched now, so check whether one has a target that is a share of these requests.")
+		}
 		for _, target := range targets[name{w.Namespace, state.Owner{Kind: state.Kind(w.Kind), Name: w.Name}}] {
 			if note := target.note(w); note != "" {
 				w.Notes = append(w.Notes, note)

@@ -11,6 +11,11 @@ import (
 // collector stays below it.
 const peakRatio = 2
 
+// harmfulPeak is the lowest that deserves a warning by itself, in bytes.
+const harmfulPeak = 512 * mebibyte
+
+const peakWarning = "A peak so far above the request can exhaust the node: find its cause, or raise the request."
+
 // keepRoomForPeaks keeps the recommendation from lowering a memory request below a high peak, and adds notes about that.
 // Memory cannot be throttled: a lower request packs the node tighter, and the next peak then evicts pods.
 //
@@ -19,9 +24,17 @@ func keepRoomForPeaks(w *apiv1.Workload) {
 	for i := range w.Containers {
 		c := &w.Containers[i]
 		advice := &c.Recommended
-		isLowered := advice.Requests.Memory > 0 && advice.Requests.Memory < c.Requests.Memory
-		hasHighPeak := c.Max.Memory != nil && *c.Max.Memory > peakRatio*advice.Requests.Memory
-		if !isLowered || !hasHighPeak {
+		if advice.Requests.Memory == 0 || c.Max.Memory == nil {
+			continue
+		}
+		hasHighPeak := *c.Max.Memory > peakRatio*advice.Requests.Memory
+		if isLowered := advice.Requests.Memory < c.Requests.Memory; !isLowered {
+			if hasHighPeak && *c.Max.Memory >= harmfulPeak {
+				w.Notes = append(w.Notes, fmt.Sprintf("Container %s peaked at %s. %s", c.Name, obs.Bytes(int64(*c.Max.Memory)), peakWarning))
+			}
+			continue
+		}
+		if !hasHighPeak && *c.Max.Memory <= c.Requests.Memory {
 			continue
 		}
 		advice.Requests.Memory = min(c.Requests.Memory, plus(*c.Max.Memory, 0, mebibyte))
@@ -43,7 +56,7 @@ func peakNote(c *apiv1.WorkloadContainer) string {
 	}
 	note := fmt.Sprintf("Container %s peaked at %s, so its memory request %s.", c.Name, obs.Bytes(int64(*c.Max.Memory)), outcome)
 	if *c.Max.Memory > peakRatio*c.Requests.Memory {
-		note += " A peak so far above the request can exhaust the node: find its cause, or raise the request."
+		note += " " + peakWarning
 	}
 	return note
 }

@@ -11,12 +11,13 @@ func TestPeakKeepsTheMemoryRequest(t *testing.T) {
 		request, peak, want uint64
 		note                string
 	}{
-		"far above the request":  {256, 4096, 256, "peaked at 4.0 GiB, so its memory request is not lowered. A peak so far above"},
-		"just above the request": {256, 300, 256, "is not lowered."},
-		"below the request":      {4096, 300, 300, "is lowered only to that peak."},
-		"a low peak":             {256, 148, 74, ""},
-		"a raise":                {32, 4096, 74, ""},
-		"no request":             {0, 4096, 74, ""},
+		"far above the request":        {256, 4096, 256, "peaked at 4.0 GiB, so its memory request is not lowered. A peak so far above"},
+		"just above the request":       {256, 300, 256, "is not lowered."},
+		"below the request":            {4096, 300, 300, "is lowered only to that peak."},
+		"a low peak":                   {256, 148, 74, ""},
+		"a raise":                      {32, 4096, 74, "can exhaust the node"},
+		"a low peak above the request": {100, 140, 100, "is not lowered."},
+		"no request":                   {0, 4096, 74, "can exhaust the node"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := new(fleet)

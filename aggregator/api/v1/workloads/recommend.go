@@ -15,7 +15,7 @@ const Rule = "A request is the 95th percentile of the usage plus 15 %, and at le
 	"A limit is the peak plus 25 %, and at least the request. Limits are only raised, unless you choose to lower or add memory limits. " +
 	"A raise that fits no current node is omitted.\n" +
 	"The usage is that of the current image. It needs 20 samples, which span an hour or include a completed pod.\n" +
-	"Memory must cover peaks. If the peak of any image is more than twice the new request, the request is not lowered below that peak. " +
+	"Memory must cover peaks. If the peak of any image exceeds the current request or twice the new one, the request is not lowered below that peak. " +
 	"After an OOM kill, the request is at least the limit that was hit, and the new limit is at least 50 % above that.\n" +
 	"Throttling hides the need for CPU. If a pod was throttled in more than 5 % of its periods, " +
 	"the request is not lowered, and the limit is at least 25 % above that pod's."

@@ -17,6 +17,8 @@ const (
 	maxOnsets = 10
 	// onsetPatience is the time after which a request starts no further one. A later request continues.
 	onsetPatience = 500 * time.Millisecond
+	// onsetTimeout limits each query, because the list waits for it.
+	onsetTimeout = 2 * time.Second
 )
 
 // ofHistory lists the types whose start only the history shows.
@@ -55,8 +57,9 @@ func (r *run) onset(ctx context.Context, p *problems.Problem) int64 {
 	}
 	// All callers who see a problem may read its namespace, so they share the result.
 	key := fmt.Sprintln(p.Type, p.Namespace, p.Name, p.Container, created)
-	since, _ := r.onsets.get(ctx, key, onsetMaxAge, r.deadline, func() (int64, bool) {
-		found, _ := r.Onsets.Onset(ctx, p, created, time.Until(r.deadline))
+	timeout := min(onsetTimeout, time.Until(r.deadline))
+	since, _ := r.onsets.get(ctx, key, onsetMaxAge, time.Now().Add(timeout), func() (int64, bool) {
+		found, _ := r.Onsets.Onset(ctx, p, created, timeout)
 		return found, true
 	})
 	return since

@@ -14,6 +14,8 @@ type NamespaceUsage struct {
 	Series    int    `json:"series"`
 	// Uncounted is the number of targets that are not up.
 	Uncounted int `json:"uncounted,omitempty"`
+	// OverLimit counts those of them whose last scrape exceeded a limit.
+	OverLimit int `json:"overLimit,omitempty"`
 	// OnNode has its own series on the node on which they are closest to their limit.
 	OnNode NodeUsage `json:"onNode"`
 	// FullestNode has the series of all namespaces on the fullest node that has one of its targets.
@@ -58,6 +60,9 @@ func (r *Report) Namespaces() []NamespaceUsage {
 		u.Series += t.Status.Series
 		if t.Status.Health != targets.HealthUp {
 			u.Uncounted++
+		}
+		if t.Status.Health == targets.HealthDown && len(t.Status.Largest) > 0 {
+			u.OverLimit++
 		}
 		u.OnNode = fuller(u.OnNode, NodeUsage{t.Node, series[key], limits.Namespace})
 		u.FullestNode = fuller(u.FullestNode, NodeUsage{t.Node, limits.NodeSeries, limits.Node})

@@ -15,6 +15,7 @@ func TestNamespaces(t *testing.T) {
 		status := targets.Status{Health: targets.HealthUp, Series: series, Limits: limits}
 		if series == 0 {
 			status.Health = targets.HealthDown
+			status.Largest = make([]targets.Count, 1)
 		}
 		return Target{Target: discovery.Target{Target: listed}, Node: node, Status: status}
 	}
@@ -28,7 +29,7 @@ func TestNamespaces(t *testing.T) {
 	}}
 	want := []NamespaceUsage{
 		{Namespace: "bank", Series: 5, OnNode: NodeUsage{"c", 5, 0}},
-		{Namespace: "shop", Series: 270, Uncounted: 1, OnNode: NodeUsage{"a", 70, 100}, FullestNode: NodeUsage{"b", 800, 900}},
+		{Namespace: "shop", Series: 270, Uncounted: 1, OverLimit: 1, OnNode: NodeUsage{"a", 70, 100}, FullestNode: NodeUsage{"b", 800, 900}},
 	}
 	if got := r.Namespaces(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -31,8 +31,14 @@ const interval = 300;
 /** Matches the metrics that an agent adds to each target. */
 const ofAgent = /^(up|scrape_(duration_seconds|samples_scraped|samples_post_metric_relabeling|series_added))$/;
 
+/** All annotated pods share a job, but their targets have the pods' labels. */
+const byJob = 'by (namespace, job, app, app_kubernetes_io_name)';
+
 /** @param {Labels} labels */
-const jobOf = ({ namespace, job }) => (namespace && !job.startsWith(`${namespace}/`) ? `${namespace}/${job}` : job);
+function jobOf({ namespace, job, app, app_kubernetes_io_name: name }) {
+  const qualified = namespace && !job.startsWith(`${namespace}/`) ? `${namespace}/${job}` : job;
+  return [...new Set([qualified, name, app])].filter(Boolean).join(' ');
+}
 
 /**
  * A trusted target may set the namespace of its series, so that is not compared.
@@ -57,7 +63,7 @@ const anyOf = (points, ...names) =>
     .join(', ');
 
 /** @param {Row} row */
-const growthOf = ({ before = 0, after }) => after - before;
+const growthOf = ({ before, after }) => (before === undefined ? 0 : after - before);
 
 /**
  * @param {Counted} target
@@ -110,7 +116,7 @@ export class SeriesGrowth {
         title: 'Growth',
         number: true,
         value: growthOf,
-        cell: row => `+${growthOf(row).toLocaleString('en')}`,
+        cell: row => (row.before === undefined ? 'unknown' : `+${growthOf(row).toLocaleString('en')}`),
       },
     ],
   });
@@ -156,15 +162,15 @@ export class SeriesGrowth {
   async load(start, end, listed) {
     const { namespace } = this.page.state.options;
     const sizes = selectorFor(scrapeSize, namespace ? equals('namespace', namespace) : '');
-    const current = `max by (namespace, job) (${sizes})`;
-    const earlier = `max by (namespace, job) (${sizes} offset ${end - start}s)`;
-    // A new job has grown from nothing, whereas the size of one that was down is unknown.
-    const growth = `${current} - (${earlier} > 0) or (${current} unless ${earlier})`;
+    const current = `max ${byJob} (${sizes})`;
+    const earlier = `max ${byJob} (${sizes} offset ${end - start}s)`;
+    // A job without an earlier size may be new, or its data may be missing. It ranks after all known growth.
+    const growth = `${current} - (${earlier} > 0) or (${current} unless ${earlier}) / 1e9`;
     const jobs = await this.query(`topk(${maxJobs}, (${growth}) > 0)`, end);
     if (!jobs.length) return [];
     const [before, after] = await Promise.all([this.count(jobs, start), this.count(jobs, end)]);
     const rows = [...after].flatMap(([job, target]) => compare(target, before.get(job), listed));
-    return rows.filter(row => growthOf(row) > 0);
+    return rows.filter(row => row.before === undefined || growthOf(row) > 0);
   }
 
   /**
@@ -175,7 +181,7 @@ export class SeriesGrowth {
   async count(jobs, time) {
     const wanted = jobs.map(({ metric }) => jobOf(metric));
     const largest = await this.query(
-      `topk by (namespace, job) (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`,
+      `topk ${byJob} (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`,
       time,
     );
     const targets = largest.filter(({ metric }) => wanted.includes(jobOf(metric)));

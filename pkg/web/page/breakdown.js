@@ -109,9 +109,10 @@ export class Breakdown {
     const found = q ? await get({ ...period(time), ...wanted, q, limit: maxRows }) : ranked;
     // The maxima of each step take another query, which is too expensive for a whole cluster.
     const needsMaxima = ranked.step >= longStep && this.of === 'pods' && Object.keys(this.filter).length > 0;
-    const maxima = needsMaxima ? await get({ ...period(time), ...wanted, limit: maxRows, agg: 'max' }) : ranked;
+    // Without them, the charts still have the highest peak of each part.
+    const maxima = needsMaxima ? await get({ ...period(time), ...wanted, limit: maxRows, agg: 'max' }).catch(() => ranked) : ranked;
     if (mine !== this.loading) return; // the user has changed the table
-    this.maxima = needsMaxima ? maxima : undefined;
+    this.maxima = maxima === ranked ? undefined : maxima;
     Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, maxima, ...more.values()].map(({ coverage }) => coverage)) });
     for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
     for (const part of this.parts) this.choose(part);

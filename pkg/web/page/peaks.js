@@ -39,21 +39,12 @@ export function peaksOf(parts, stack, { first, step }) {
     const known = new Map(maxima.entries());
     known.set(Math.floor((peakAt - first) / step), peak);
     for (const [index, value] of known) {
-      const top = Math.max(value, stack[index] + value - usualAt(means, index));
+      // In its first or last step, a part may have replaced another instead of adding to it.
+      const isInside = means[index - 1] >= 0 && means[index + 1] >= 0;
+      const top = isInside ? stack[index] + value - means[index] : value;
       const toExceed = peaks.get(index)?.top ?? stack[index] + margin;
       if (top > toExceed) peaks.set(index, { index, label, color, value, top });
     }
   }
   return [...peaks.values()];
-}
-
-/**
- * The mean of a part's first or last step includes time in which it did not exist. With that mean, each replaced pod
- * would look like a spike.
- * @param {Float64Array} means
- * @param {number} index
- */
-function usualAt(means, index) {
-  const isInside = means[index - 1] >= 0 && means[index + 1] >= 0;
-  return isInside ? means[index] : highest(means.subarray(Math.max(0, index - 1), index + 2));
 }

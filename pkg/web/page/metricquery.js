@@ -31,7 +31,19 @@ export function selectorFor(name, matchers) {
  * @param {string} name
  * @returns {boolean} whether the metric has series for pods beside those of their containers
  */
-export const countsPodsTwice = name => /^container_(cpu|memory|fs|pressure|spec)_/.test(name);
+const countsPodsTwice = name => /^container_(cpu|memory|fs|pressure|spec)_/.test(name);
+
+/**
+ * @param {string} name
+ * @param {string} matchers
+ * @returns {string} the further matcher that a sum of the series needs, or ''
+ */
+export function withoutRepeats(name, matchers) {
+  const choosesLevel = /\b(container|id|image)\s*(=|!=\s*(""|''))/.test(matchers);
+  if (countsPodsTwice(name) && !choosesLevel) return 'container!=""';
+  // The sum of all modes is constant.
+  return name === 'node_cpu_seconds_total' && !/\bmode\b/.test(matchers) ? 'mode!="idle"' : '';
+}
 
 /** @param {string[]} labels */
 const sumBy = labels => (labels.length ? `sum by (${labels.join(', ')}) ` : 'sum');
@@ -42,7 +54,7 @@ const sumBy = labels => (labels.length ? `sum by (${labels.join(', ')}) ` : 'sum
  * @returns {{query: string, about: string}} about names the result, unless that is the metric's own value.
  */
 export function queryFor({ name, type }, { matchers = '', by = [] } = {}) {
-  const selected = matchers || (countsPodsTwice(name) ? 'container!=""' : '');
+  const selected = [matchers, withoutRepeats(name, matchers)].filter(Boolean).join(', ');
   const rate = (metric = name, labels = by) => `${sumBy(labels)}(rate(${selectorFor(metric, selected)}[5m]))`;
   const isDistribution = type === 'histogram' || type === 'summary';
   if (isDistribution && name.endsWith('_bucket')) {
@@ -51,7 +63,6 @@ export function queryFor({ name, type }, { matchers = '', by = [] } = {}) {
   if (isDistribution && name.endsWith('_sum')) {
     return { query: `${rate()} / ${rate(name.replace(/_sum$/, '_count'))}`, about: 'mean' };
   }
-  // The sum of all modes includes the idle time, and so is constant.
   if (name === 'node_cpu_seconds_total') return { query: rate(name, ['mode', ...by]), about: 'rate' };
   if (type === 'counter' || (isDistribution && name.endsWith('_count'))) return { query: rate(), about: 'rate' };
   return { query: selectorFor(name, selected), about: '' };

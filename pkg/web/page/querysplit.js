@@ -1,6 +1,6 @@
 // @ts-check
 // Rewrites a query so that its result has a series for each value of a label.
-import { countsPodsTwice } from './metricquery.js';
+import { withoutRepeats } from './metricquery.js';
 import { nodesOf, selectorsOf } from './queryunit.js';
 
 /** @typedef {import('./queryunit.js').Expr} Expr */
@@ -46,7 +46,8 @@ export function canSplit(tree) {
   if (!selectors.length) return false;
   if (!aggregations.length) {
     const [{ name = '', matchers = [] }] = selectors;
-    if (countsPodsTwice(name) && !matchers.some(matcher => matcher.name === 'container')) return false;
+    const texts = matchers.map(matcher => matcher.name + matcher.type + JSON.stringify(matcher.value));
+    if (withoutRepeats(name, texts.join(', '))) return false;
     return tree.type === 'vectorSelector' || ['rate', 'irate', 'increase'].includes(tree.func?.name ?? '');
   }
   /** @param {Expr} node */

@@ -184,7 +184,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A Deployment lacks more than a tenth of its pods, outside a rollout.
-      description: Deployment {{ $labels.namespace }}/{{ $labels.deployment }} has {{ if $value }}only {{ printf "%.2f" $value | humanizePercentage }} of its pods available{{ else }}no available pod{{ end }}.
+      description: Deployment {{ $labels.namespace }}/{{ $labels.deployment }} has {{ if $value }}only {{ printf "%.2g" $value | humanizePercentage }} of its pods available{{ else }}no available pod{{ end }}.
       action: Check the readiness of its pods. If pods do not exist, read the events of its ReplicaSet.
       link: *deployment
 

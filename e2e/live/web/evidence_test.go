@@ -128,7 +128,7 @@ func testWaste(b *tab, s *story) {
 
 	u = visit(b, s.page+s.incident("spike").workloadPath()+"?range=24h")
 	b.shows("#recommendation", "its memory request is not lowered")
-	u.click("#recommendation summary", "How this is computed")
+	u.click("#recommendation summary", "How the recommendations are computed")
 	u.click("#recommendation input", "") // The section is drawn again.
 	await(b, text("#recommendation pre")+`.includes("limits")`, true)
 	b.shows("#recommendation details[open]", "95th percentile")

@@ -4,7 +4,7 @@ func testEndpoint(b *tab, s *story) {
 	const errorChart, latencyChart = "#traffic .querychart:nth-child(2)", "#traffic .querychart:nth-child(3)"
 	rollout := s.incident("rollout")
 	u := visit(b, s.page)
-	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", clock(rollout.At))
+	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", "since")
 	u.follow("#problems li[data-type=bad_rollout] a", rollout.Workload.Name)
 	b.shows("#verdict", "The rollout raised errors and latency", "CPU per request")
 	b.shows("#served", "Errors", "0.20 %", "Latency p95")

@@ -2,9 +2,9 @@
 // The alerts that fired in the page's time range.
 import { distinguishingLabels } from './alertlabels.js';
 import { node as agent, now, ownFailure } from './api.js';
-import { h, replace } from './dom.js';
+import { h, replace, sentence } from './dom.js';
 import { fullName, pathOf } from './events.js';
-import { matchers, objectOf } from './promql.js';
+import { matchers, objectOf, plainWarning } from './promql.js';
 import { between, write } from './state.js';
 import { count, moment } from './units.js';
 
@@ -175,6 +175,8 @@ export class AlertHistory {
       );
       const partial = data.rules.filter(rule => rule.error || rule.warnings || rule.total > rule.alerts.length);
       this.lacks = partial.length ? [`Not checked in full: ${partial.map(({ name }) => name).join(', ')}.`] : [];
+      const reasons = new Set(partial.map(rule => rule.error ?? rule.warnings?.[0] ?? 'a rule has too many alerts'));
+      this.lacks.push(...[...reasons].slice(0, 3).map(reason => sentence(plainWarning(reason))));
       this.source = 'replayed';
     } catch (error) {
       this.lacks = [`The replay failed: ${error instanceof Error ? error.message : error}`];

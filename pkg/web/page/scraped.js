@@ -51,6 +51,7 @@ export class ScrapedLinks {
     this.isLoaded = true;
     try {
       await this.load(pods);
+      this.isLoaded = !this.isDown || this.element.querySelector('details[open]') !== null;
     } catch (error) {
       this.isLoaded = error instanceof APIError && !error.isTransient && !(error instanceof ConnectionError);
       replace(
@@ -65,7 +66,7 @@ export class ScrapedLinks {
   async load(pods) {
     const inNamespace = equals('namespace', this.namespace);
     const lastUp = await this.lastScrapes(`${inNamespace}, ${oneOf('pod', pods)}`);
-    this.element.hidden = true;
+    this.element.hidden = !lastUp.size;
     if (!lastUp.size) return;
     const ofJobs = `${inNamespace}, ${oneOf('job', [...lastUp.keys()])}`;
     const names = await this.names(`{${ofJobs}, ${oneOf('pod', pods)}}`, [...lastUp.values()]);
@@ -98,8 +99,9 @@ export class ScrapedLinks {
     const { first, last, step } = this.steps();
     const query = `max by (job) (max_over_time(up{${matchers}}[${step}s]))`;
     /** @type {Prometheus<{result: Series[]}>} */
-    const { data } = await this.page.get('query_range', { query, start: first, end: last, step });
-    this.isDown = data.result.every(({ values }) => values.at(-1)?.[1] === '0');
+    const { data, warnings } = await this.page.get('query_range', { query, start: first, end: last, step });
+    const isKnown = data.result.length > 0 && !warnings;
+    this.isDown = isKnown && data.result.every(({ values }) => values.at(-1)?.[1] === '0');
     return new Map(
       data.result.map(({ metric, values }) => [metric.job, values.findLast(([, up]) => up === '1')?.[0] ?? 0]),
     );

@@ -43,10 +43,10 @@ export function recommendation(reload, workload, { recommendationRule, throttlin
  * @param {string} rule with a paragraph on each line
  * @returns {Child} a disclosure that is open if the one that it replaces is
  */
-function ruleDisclosure(rule) {
-  const open = document.querySelector('#recommendation details[open]') !== null;
+export function ruleDisclosure(rule) {
+  const open = document.querySelector('#advice-rule[open]') !== null;
   const paragraphs = rule.split('\n').map(text => h('p', {}, text));
-  return h('details', { open }, h('summary', { class: 'soft' }, 'How this is computed'), paragraphs);
+  return h('details', { id: 'advice-rule', open }, h('summary', { class: 'soft' }, 'How the recommendations are computed'), paragraphs);
 }
 
 /** @param {WorkloadContainer[]} containers */

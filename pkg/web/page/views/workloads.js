@@ -7,6 +7,7 @@ import { adviceLink, adviceRange } from '../retention.js';
 import { here, write } from '../state.js';
 import { bar, Table } from '../table.js';
 import { brief, bytes, cores, count, duration, moment, percent, withUnit } from '../units.js';
+import { ruleDisclosure } from './recommendation.js';
 import { Served } from './served.js';
 
 /**
@@ -82,7 +83,7 @@ export class WorkloadsView {
   covered = 0;
   sum = h('div', { id: 'sum', class: 'pair' });
   verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
-  rule = h('small');
+  rule = h('div');
   /** @type {Table<NamespaceSum>} */
   namespaces = new Table({ title: 'Namespaces', sort: 'cpuunused', option: 'namespaces', some: 5 });
   /** @type {Table<Row>} */
@@ -113,7 +114,7 @@ export class WorkloadsView {
       this.verdict,
       this.sum,
       tables,
-      h('p', {}, this.rule),
+      this.rule,
     );
   }
 
@@ -130,8 +131,8 @@ export class WorkloadsView {
     replace(this.sum, sum && rows.length > 0 && resources.map(resource => total(sum, resource)));
     replace(
       this.rule,
-      recommendationRule,
-      throttlingUnknown && ` Throttling may hide a higher need for CPU: ${throttlingUnknown}.`,
+      throttlingUnknown && h('p', { class: 'soft' }, `Throttling may hide a higher need for CPU: ${throttlingUnknown}.`),
+      recommendationRule && ruleDisclosure(recommendationRule),
     );
     this.namespaces.element.hidden = namespaces.length < 2;
     this.namespaces.show(namespaces, {

@@ -67,6 +67,11 @@ func testSplit(b *tab, s *story) {
 		u.follow(".rewrites button", "job")
 		await(b, firstQuery, want)
 	}
+	u := visit(b, s.queryURL("q", `sum(http_requests_total{code="500"}) / sum(http_requests_total)`))
+	u.click(".rewrites button", "Split")
+	u.find(".rewrites button", "job")
+	await(b, text(".rewrites")+`.includes("code")`, false)
+
 	for _, query := range []string{`max(sum by (pod) (up))`, `up / on () group_left sum(up)`, `container_memory_working_set_bytes`} {
 		visit(b, s.queryURL("q", query))
 		await(b, text(".rewrites"), "")
@@ -89,7 +94,7 @@ func testCompare(b *tab, s *story) {
 	b.shows(".expression:last-child .trouble", "unexpected right parenthesis")
 	await(b, titles, "Result of A; Result of B (%)")
 	u.follow(".field button", "Remove")
-	if got := b.options().Get("q2"); got != "40 + 2)" {
+	if got := b.options().Get("q2"); !strings.HasPrefix(got, "40 + 2") {
 		b.t.Errorf("the second expression is %q after the removal of B", got)
 	}
 

@@ -3,7 +3,7 @@
 import { Completer } from './complete.js';
 import { h, replace } from './dom.js';
 import { describe, queryFor } from './metricquery.js';
-import { canSplit, groupingOf, matchersOf, split, structural } from './querysplit.js';
+import { canSplit, groupingOf, labelsToSplit, matchersOf, split } from './querysplit.js';
 import { selectorsOf } from './queryunit.js';
 
 /** @typedef {import('./queryunit.js').Expr} Expr */
@@ -139,7 +139,7 @@ export class QueryField {
       );
       const lists = responses.map(({ data }) => data).filter(list => list.length);
       const shared = lists[0]?.filter(label => lists.every(list => list.includes(label))) ?? [];
-      const labels = shared.filter(label => label !== '__name__' && !structural.includes(label));
+      const labels = labelsToSplit(tree, shared);
       const current = groupingOf(tree)?.join();
       const buttons = ['', ...labels].map(label => {
         const onclick = () => this.rewrite(split(this.query, tree, label, shared), true);

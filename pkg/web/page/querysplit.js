@@ -8,7 +8,7 @@ import { nodesOf, selectorsOf } from './queryunit.js';
 const splittable = ['sum', 'avg', 'min', 'max', 'count'];
 
 /** Series with different values of these labels must not be merged. */
-export const structural = ['le', 'quantile'];
+const structural = ['le', 'quantile'];
 
 /** These functions change or drop labels. */
 const relabelling = /^(label_|absent|scalar$|vector$)/;
@@ -57,6 +57,20 @@ export function canSplit(tree) {
   const isSimple = ({ op = '', without, expr }) => splittable.includes(op) && !without && !aggregationsOf(expr).length;
   const aggregatesAll = aggregations.flatMap(selectorsOf).length === selectors.length;
   return aggregatesAll && aggregations.every(isSimple) && !nodesOf(tree).some(setsLabels);
+}
+
+/**
+ * A label that selectors match differently is omitted: split by the status, each error ratio would be 100 %.
+ * @param {Expr} tree
+ * @param {string[]} available the labels of its series
+ */
+export function labelsToSplit(tree, available) {
+  /** @param {string} label */
+  const isMatchedAlike = label => {
+    const conditions = selectorsOf(tree).map(({ matchers }) => matchers?.filter(({ name }) => name === label));
+    return new Set(conditions.map(condition => JSON.stringify(condition))).size === 1;
+  };
+  return available.filter(label => label !== '__name__' && !structural.includes(label)).filter(isMatchedAlike);
 }
 
 /**

@@ -20,7 +20,7 @@ const lookBack = 3600;
 const points = 100;
 
 /** Matches the metrics that describe a scrape or a runtime, and not the application. */
-const generic = /^(up$|scrape_|go_|process_|promhttp_|jvm_|nodejs_|python_|dotnet_)/;
+const generic = /^(up$|scrape_|go_|process_|promhttp_|jvm_|nodejs_|python_|dotnet_)|_created$/;
 
 /** @typedef {import('./metricquery.js').Described & {href: string}} Linked */
 
@@ -30,7 +30,7 @@ const linkTo = ({ name, help, href }) => h('a', { href, title: help || undefined
 /** ScrapedLinks is hidden unless the workload's pods are targets. */
 export class ScrapedLinks {
   isLoaded = !scrapes;
-  /** Whether the last scrapes of the time range have all failed. */
+  /** Whether the last scrapes of the time range are all known to have failed. */
   isDown = false;
   element = h('div', { id: 'scraped', hidden: true });
 
@@ -65,7 +65,11 @@ export class ScrapedLinks {
   /** @param {string[]} pods */
   async load(pods) {
     const inNamespace = equals('namespace', this.namespace);
-    const lastUp = await this.lastScrapes(`${inNamespace}, ${oneOf('pod', pods)}`);
+    const ofTargets = `${inNamespace}, ${oneOf('pod', pods)}`;
+    const { time } = this.page.state;
+    let lastUp = await this.lastScrapes(ofTargets, Math.min(time.seconds, lookBack));
+    const isRecent = lastUp.size > 0 && [...lastUp.values()].every(Boolean);
+    if (!isRecent && time.seconds > lookBack) lastUp = await this.lastScrapes(ofTargets, time.seconds);
     this.element.hidden = !lastUp.size;
     if (!lastUp.size) return;
     const ofJobs = `${inNamespace}, ${oneOf('job', [...lastUp.keys()])}`;
@@ -76,7 +80,6 @@ export class ScrapedLinks {
     const prefix = `${this.workload}-`;
     const hasPrefix = pods.every(pod => pod.startsWith(prefix));
     const ofPods = hasPrefix ? `pod=~${JSON.stringify(`${literal(prefix)}.+`)}` : oneOf('pod', pods);
-    const { time } = this.page.state;
     const metrics = names.map(name => {
       const metric = describe(name, metadata);
       const { query } = queryFor(metric, { matchers: `${ofJobs}, ${ofPods}`, by: ['pod'] });
@@ -86,21 +89,22 @@ export class ScrapedLinks {
   }
 
   /** The steps end with the time range, so that they include a pod that has just started. */
-  steps() {
-    const { end = Math.floor(now()), seconds } = this.page.state.time;
+  steps(seconds = this.page.state.time.seconds) {
+    const { end = Math.floor(now()) } = this.page.state.time;
     return stepsOf({ end, seconds }, points);
   }
 
   /**
    * @param {string} matchers
+   * @param {number} seconds the last part of the time range
    * @returns {Promise<Map<string, number>>} for each job, the end of the last step with a successful scrape, or 0
    */
-  async lastScrapes(matchers) {
-    const { first, last, step } = this.steps();
+  async lastScrapes(matchers, seconds) {
+    const { first, last, step } = this.steps(seconds);
     const query = `max by (job) (max_over_time(up{${matchers}}[${step}s]))`;
     /** @type {Prometheus<{result: Series[]}>} */
     const { data, warnings } = await this.page.get('query_range', { query, start: first, end: last, step });
-    const isKnown = data.result.length > 0 && !warnings;
+    const isKnown = data.result.length > 0 && !warnings?.length;
     this.isDown = isKnown && data.result.every(({ values }) => values.at(-1)?.[1] === '0');
     return new Map(
       data.result.map(({ metric, values }) => [metric.job, values.findLast(([, up]) => up === '1')?.[0] ?? 0]),

@@ -8,7 +8,7 @@ import { h, sentence } from './dom.js';
 import { newestSlot } from './history.js';
 import { selectorFor } from './metricquery.js';
 import { equals, matchers, oneOf, plainWarning } from './promql.js';
-import { lateStart } from './retention.js';
+import { lateStart, offeredRanges } from './retention.js';
 import { write } from './state.js';
 import { Table } from './table.js';
 import { moment } from './units.js';
@@ -28,8 +28,8 @@ const maxJobs = 10;
 /** The time between two refreshes, and that in which a new installation has scraped all targets, in seconds. */
 const interval = 300;
 
-/** Matches the metrics that an agent adds to each target. */
-const ofAgent = /^(up|scrape_(duration_seconds|samples_scraped|samples_post_metric_relabeling|series_added))$/;
+/** Excludes the metrics that Rollcall adds. Those of rules would be evaluated, and have warnings of their own. */
+const onlyServed = `__name__!~"up|scrape_(duration_seconds|samples_.+|series_added)|ALERTS.*|rollcall_.+|.*:.*"`;
 
 /** All annotated pods share a job, but their targets have the pods' labels. */
 const byJob = 'by (namespace, job, app, app_kubernetes_io_name)';
@@ -120,11 +120,19 @@ export class SeriesGrowth {
       },
     ],
   });
-  element = h('div', { id: 'grown' }, this.table.element);
+  element = h('div', { id: 'grown', hidden: true }, this.table.element);
 
   /** @param {Page} page */
   constructor(page) {
     this.page = page;
+    // The view has no other control for the time.
+    const links = offeredRanges().map(time => {
+      const isCurrent = time.range === page.state.time.range;
+      return h('a', { href: write({ ...page.state, time }), 'aria-current': isCurrent && 'true' }, time.range);
+    });
+    this.table.body.before(
+      h('nav', { class: 'choice', 'aria-label': 'Period of growth' }, h('span', {}, 'Within'), links),
+    );
   }
 
   /** @param {Target[]} listed */
@@ -151,6 +159,7 @@ export class SeriesGrowth {
         note: h('span', { class: 'bad' }, `The query failed: ${ownFailure(error).message}`),
       });
     }
+    this.element.hidden = false;
     this.due = now() + interval;
   }
 
@@ -187,9 +196,10 @@ export class SeriesGrowth {
     const targets = largest.filter(({ metric }) => wanted.includes(jobOf(metric)));
     const counted = new Map();
     if (!targets.length) return counted;
-    const all = await this.query(`count by (__name__, job, instance) ({${anyOf(targets, 'job', 'instance')}})`, time);
+    const selector = `{${anyOf(targets, 'job', 'instance')}, ${onlyServed}}`;
+    const all = await this.query(`count by (__name__, job, instance) (${selector})`, time);
     for (const { metric: labels } of targets) {
-      const own = all.filter(({ metric }) => isSameTarget(metric, labels) && !ofAgent.test(metric.__name__));
+      const own = all.filter(({ metric }) => isSameTarget(metric, labels));
       const counts = new Map(own.map(({ metric, value }) => [metric.__name__, Number(value[1])]));
       counted.set(jobOf(labels), { labels, counts });
     }

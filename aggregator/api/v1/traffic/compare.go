@@ -11,7 +11,7 @@ func (r *reader) sampleOf(ctx context.Context, c *cohort, p period.Period) sampl
 	const maxParts = 12
 	parts := min(maxParts, int(lengthOf(p)/minLength), int(min(c.counts.requests, maxCount)/minRequests))
 	parts = max(3, parts/3*3)
-	s := sample{seconds: lengthOf(p)}
+	s := sample{seconds: lengthOf(p), isPartial: len(r.lacks) > 0}
 	for _, t := range r.tallies(ctx, c.feed, c.workload, p, parts) {
 		s.parts = append(s.parts, sumOf(t.of(c.has)))
 	}
@@ -23,10 +23,10 @@ func (r *reader) compare(ctx context.Context, before, after *cohort) judgement {
 	switch {
 	case before.serving.Empty() || after.serving.Empty():
 		return judgement{outcome: inseparable}
+	case lengthOf(after.sampled) < minJudged:
+		return judgement{outcome: tooEarly}
 	case min(before.counts.requests, after.counts.requests) < minRequests:
 		return judgement{outcome: tooFew}
-	case lengthOf(after.sampled) < minJudged || after.serving.From < before.serving.From: // The latter follows a rollback.
-		return judgement{outcome: tooEarly}
 	case len(raisedIn(before.counts, after.counts)) == 0:
 		return judgement{outcome: notWorse}
 	case lengthOf(before.sampled) < minBaseline:

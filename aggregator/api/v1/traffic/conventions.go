@@ -70,7 +70,7 @@ var conventions = slices.Concat(
 		},
 		{ // django-prometheus: middleware.py.
 			counter: "django_http_responses_total_by_status_view_method_total", duration: "django_http_requests_latency_seconds_by_view_method",
-			statuses: []status{{"status", httpCodes}}, endpoints: []string{"view"}, probes: "prometheus-django-metrics",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"view"}, probes: `prometheus-django-metrics|(.*[.:])?(healthz?|livez|readyz?)`,
 		},
 		{ // prometheus/client_ruby: middleware/collector.rb.
 			counter: "http_server_requests_total", duration: "http_server_request_duration_seconds",

@@ -20,6 +20,8 @@ const maxCount = 1e15
 // counts holds the increases of a feed's series in some time.
 type counts struct {
 	requests, failed float64
+	// born is the part of the requests that began new series. The durations lack them.
+	born float64
 	// hasStatus is set if failures can be recognized.
 	hasStatus bool
 	// timed is the number of requests that took seconds together.
@@ -30,6 +32,7 @@ type counts struct {
 
 func (c *counts) add(o *counts) {
 	c.requests += o.requests
+	c.born += o.born
 	c.failed += o.failed
 	c.hasStatus = c.hasStatus || o.hasStatus
 	c.timed += o.timed

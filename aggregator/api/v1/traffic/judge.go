@@ -43,6 +43,8 @@ type judgement struct {
 type sample struct {
 	parts   []*counts
 	seconds int64
+	// isPartial is set if some pods may be missing, so that only ratios hold.
+	isPartial bool
 }
 
 func (s sample) third(i int) *counts {
@@ -73,13 +75,13 @@ type symptom struct {
 	isRaised func(before, after *counts) bool
 	// isCertain reports whether the numbers of requests exclude chance.
 	isCertain func(before, after *counts) bool
-	// recovery is the share of its first level below which the symptom counts as a warm-up. Errors are noisier than a mean.
-	recovery float64
+	// hasFallen reports whether the level has fallen as in a warm-up, and by more than chance.
+	hasFallen func(first, last *counts) bool
 }
 
 var symptoms = []symptom{
-	{"errors", (*counts).errorRatio, failsMore, failsCertainlyMore, 0.7},
-	{"latency", (*counts).mean, isSlower, isOftenTimed, 0.9},
+	{"errors", (*counts).errorRatio, failsMore, failsCertainlyMore, failsLess},
+	{"latency", (*counts).mean, isSlower, isOftenTimed, isFaster},
 }
 
 // failsMore requires twice the ratio, but a rise of at least 0.5 and at most 20 percentage points.
@@ -88,11 +90,23 @@ func failsMore(before, after *counts) bool {
 	return after.errorRatio() >= max(min(2*was, was+0.2), was+0.005)
 }
 
-// failsCertainlyMore is the z-test of two proportions.
-func failsCertainlyMore(before, after *counts) bool {
+func failsCertainlyMore(before, after *counts) bool { return riseOfErrors(before, after) >= minZ }
+
+func failsLess(first, last *counts) bool {
+	return last.errorRatio() < 0.7*first.errorRatio() && riseOfErrors(first, last) <= -2
+}
+
+// isFaster assumes that durations deviate by about their mean.
+func isFaster(first, last *counts) bool {
+	deviation := math.Sqrt(1/first.timed + 1/last.timed)
+	return last.mean() < first.mean()*(1-max(0.1, 2*deviation))
+}
+
+// riseOfErrors is in standard deviations, as in the z-test of two proportions.
+func riseOfErrors(before, after *counts) float64 {
 	pooled := (before.failed + after.failed) / (before.requests + after.requests)
 	deviation := math.Sqrt(pooled * (1 - pooled) * (1/before.requests + 1/after.requests))
-	return after.errorRatio()-before.errorRatio() >= minZ*deviation
+	return (after.errorRatio() - before.errorRatio()) / deviation
 }
 
 // isSlower requires half as much time again, and 20 ms. With wide buckets, a few requests move p95 far, so the mean must agree.
@@ -144,12 +158,13 @@ func (s symptom) judge(before, early, late sample) outcome {
 	began := s.isRaised(usual, early.active()[0])
 	recent := late.active()
 	remains := s.isRaised(usual, recent[len(recent)-1])
+	isBusier := min(early.load(0), early.load(1), early.load(2)) > maxLoadFactor*max(before.load(0), before.load(1), before.load(2))
 	switch {
 	case !began || !remains || normal > early.outliers():
 		return unsteady
-	case min(early.load(0), early.load(1), early.load(2)) > maxLoadFactor*max(before.load(0), before.load(1), before.load(2)):
+	case isBusier && !before.isPartial:
 		return busier
-	case early.seconds < sampleLength && s.level(early.third(2)) < s.recovery*s.level(early.third(0)):
+	case early.seconds < sampleLength && s.hasFallen(early.third(0), early.third(2)):
 		return recovering
 	}
 	return worse

@@ -161,3 +161,22 @@ func TestVerdict(t *testing.T) {
 		})
 	}
 }
+
+func TestChanceAndMissingPodsExcuseNothing(t *testing.T) {
+	t.Parallel()
+	sampleWith := func(requests float64, failed ...float64) sample {
+		s := sample{seconds: minJudged}
+		for _, n := range failed {
+			s.parts = append(s.parts, &counts{requests: requests, failed: n, hasStatus: true})
+		}
+		return s
+	}
+	before := sampleWith(200, 0, 0, 0)
+	after := sampleWith(400, 36, 30, 24)
+	for isPartial, want := range map[bool]outcome{false: busier, true: worse} {
+		before.isPartial = isPartial
+		if got := judge(before, after, after).outcome; got != want {
+			t.Errorf("with isPartial %t, got the outcome %d, want %d", isPartial, got, want)
+		}
+	}
+}

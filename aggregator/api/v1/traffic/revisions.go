@@ -1,9 +1,7 @@
 package traffic
 
 import (
-	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strings"
 
@@ -61,6 +59,9 @@ func newCohort(f feed, w *apiv1.Workload, of *apiv1.Revision, isNewest bool) *co
 	}
 	if c.serving.Empty() && f.namesRevisions(w) {
 		c.serving = lifeOf(of)
+		if isNewest {
+			c.serving.From = lastStart(w, of)
+		}
 	}
 	if !isNewest { // Its warm-up can only make the next revision look better.
 		c.serving.From += min(warmUp, max(0, lengthOf(c.serving)-minBaseline))
@@ -79,6 +80,21 @@ func (c *cohort) disturbedBy(other *apiv1.Revision) period.Period {
 		life.To = min(life.To, c.revision.First+maxOverlap)
 	}
 	return life
+}
+
+// lastStart returns a time since which the newest revision has had pods. After a rollback, its life has a gap before that.
+func lastStart(w *apiv1.Workload, of *apiv1.Revision) int64 {
+	start := of.First
+	for _, other := range w.Revisions {
+		switch {
+		case other.Name == "" || other.First <= of.First:
+		case other.Pods > 0:
+			start = max(start, of.Last-minLength)
+		default:
+			start = max(start, min(other.Last, of.Last-1))
+		}
+	}
+	return start
 }
 
 func lifeOf(r *apiv1.Revision) period.Period { return period.Period{From: r.First, To: r.Last} }
@@ -101,7 +117,7 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 	c.counts = sumOf(own)
 	c.revision.Traffic = c.counts.traffic(c.feed, c.sampled)
 	if c.feed.isOfPods() { // A proxy in front of them may see only some requests.
-		c.revision.Traffic.CPUPerRequest = known(r.cpuSeconds(ctx, c, t) / c.counts.requests)
+		r.withoutLacks(func() { c.revision.Traffic.CPUPerRequest = known(r.cpuPerRequest(ctx, c, t)) })
 	}
 }
 
@@ -123,8 +139,10 @@ func (r *reader) scrapedIn(ctx context.Context, c *cohort, p period.Period) peri
 	return p
 }
 
-// cpuSeconds returns those of the cohort's pods that are in a tally, or NaN if none has samples.
-func (r *reader) cpuSeconds(ctx context.Context, c *cohort, t tally) (sum float64) {
+// cpuPerRequest returns the seconds of the cohort's pods that have both usage and requests, or NaN.
+func (r *reader) cpuPerRequest(ctx context.Context, c *cohort, t tally) float64 {
+	var seconds float64
+	measured := map[string]bool{}
 	s := c.feed.scope.with(model.PodLabel, labels.MatchRegexp, podPattern(c.workload)).with(model.ContainerLabel, labels.MatchNotEqual, "")
 	text := aggregation("sum", []string{model.PodLabel}, s.over("increase", "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
 	// The kubelet's newest measurement is too old for increase to extrapolate it.
@@ -132,10 +150,11 @@ func (r *reader) cpuSeconds(ctx context.Context, c *cohort, t tally) (sum float6
 	for _, series := range r.query(ctx, text, period.Period{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {
 		pod := series.Metric.Get(model.PodLabel)
 		if c.has(pod) && t[reporter{pod, pod}] != nil {
-			sum += series.Floats[0].F
+			measured[pod] = true
+			seconds += series.Floats[0].F
 		}
 	}
-	return cmp.Or(sum, math.NaN())
+	return seconds / sumOf(t.of(func(pod string) bool { return measured[pod] })).requests
 }
 
 // readRevisions reads the last revisions, up to some number, and returns the newest first.
@@ -155,8 +174,9 @@ func lastRevisions(w *apiv1.Workload, limit int) (all []*apiv1.Revision) {
 		previous := w.Revisions[i].Previous
 		i = slices.IndexFunc(w.Revisions, func(r apiv1.Revision) bool { return r.Name != "" && r.Name == previous })
 	}
-	// Beside a canary, the old revision becomes the current one whenever it gets a new pod.
-	if len(all) > 1 && all[1].Pods > 0 && all[1].First > all[0].First {
+	// Beside a canary, the old revision becomes the current one whenever it gets a new pod. After a rollback, most pods
+	// of the other have ended.
+	if len(all) > 1 && all[1].Pods > all[1].Ended && all[1].First > all[0].First {
 		all[0], all[1] = all[1], all[0]
 	}
 	return all

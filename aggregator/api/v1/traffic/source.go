@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // currentLength is the time that the figures of a whole workload cover, in seconds.
@@ -16,7 +17,7 @@ const currentLength = 5 * 60
 // How to get traffic, in one line each.
 const (
 	scrapingHint = "To see requests, errors and latency, turn on scraping with scrape.enabled=true."
-	metricsHint  = "To see requests, errors and latency, serve a histogram such as http_request_duration_seconds with the label code, and add a PodMonitor."
+	metricsHint  = "To see requests, errors and latency, serve a histogram such as http_request_duration_seconds with the label code"
 )
 
 // A Source implements [apiv1.Workloads]. It is safe for concurrent use.
@@ -88,7 +89,7 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p p
 	}
 	if len(readings) == 0 {
 		if len(r.lacks) == 0 {
-			w.TrafficNotes = []string{metricsHint}
+			w.TrafficNotes = []string{r.whyNoTraffic(ctx, w, lastOf(p, currentLength))}
 		}
 		return
 	}
@@ -130,11 +131,28 @@ func (s *Source) compareRevisions(ctx context.Context, r *reader, f feed, w *api
 	}
 }
 
+// whyNoTraffic returns a sentence for a workload without readings.
+func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.Period) string {
+	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).of(targets.Up)), p, 1)
+	switch {
+	case len(r.conventionsIn(ctx, w.Namespace, w, p)) > 0:
+		return "The pods have reported no requests yet, apart from probes."
+	case len(up) == 0:
+		return metricsHint + ", and add a PodMonitor."
+	case up[0].Floats[0].F == 0:
+		return "Requests, errors and latency are unknown, because the pods' targets are down."
+	}
+	return metricsHint + "."
+}
+
 // noteFeeds states which requests the first reading may lack.
 func noteFeeds(w *apiv1.Workload, readings []reading) {
 	used := readings[0].feed
 	if !used.isOfPods() {
 		addNote(w, "These are the requests that %s has sent to its backend %s, because the pods report none.", used.proxy, w.Name)
+	}
+	if share := readings[0].born / readings[0].requests; share >= 0.1 && readings[0].born >= 20 {
+		addNote(w, "The charts and the latency lack %.0f %% of the requests, which began new series. If a label has paths with IDs, use their templates.", 100*share)
 	}
 	var others []string
 	for _, other := range readings[1:] {

@@ -172,7 +172,21 @@ func TestUnknownFiguresAreExplained(t *testing.T) {
 		change        func(*memory)
 		figures, text string
 	}{
-		"no metrics":     {func(m *memory) { m.drop(".") }, "none", metricsHint},
+		"no metrics": {func(m *memory) { m.drop(".") }, "none", metricsHint},
+		"a target that is down": {func(m *memory) {
+			m.drop(".")
+			m.add("up{"+ofWeb+"}", 0, hour, steady(0))
+		}, "none", "Requests, errors and latency are unknown, because"},
+		"only probes": {func(m *memory) {
+			m.drop(".")
+			m.add(`http_requests_total{path="/healthz", `+ofWeb+"}", 0, hour, steady(1))
+		}, "none", "The pods have reported no requests"},
+		"paths with IDs": {func(m *memory) {
+			for born := int64(hour - 600); born <= hour; born += interval {
+				name := fmt.Sprintf(`http_requests_total{handler="/item/%d", code="500", %s}`, born, ofWeb)
+				m.add(name, born, hour, func(at int64) float64 { return map[int64]float64{born: 60}[at] })
+			}
+		}, "rate 12, errors 0.25, mean 0.05, p95 0.3", "The charts and the latency lack 17 %"},
 		"no buckets":     {func(m *memory) { m.drop(`le="0`) }, "rate 10, errors 0.1, mean 0.05, p95 ?", "Latency is a mean"},
 		"no duration":    {func(m *memory) { m.drop("duration") }, "rate 10, errors 0.1, mean ?, p95 ?", "Latency is unknown"},
 		"no failure":     {func(m *memory) { m.drop(`code="500"`) }, "rate 9, errors 0, mean 0.05, p95 0.3", ""},
@@ -238,6 +252,26 @@ func TestOldPodsDoNotHideRegression(t *testing.T) {
 		w.Revisions = []apiv1.Revision{old, bad}
 		if got := m.result(end, w).Workloads[0]; !got.Regressed {
 			t.Errorf("%s: %s", name, got.Verdict)
+		}
+	}
+}
+
+func TestRollbackHasOnlyItsOwnRequests(t *testing.T) {
+	t.Parallel()
+	const end = 2*hour + 180
+	m := &memory{t: t}
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-bbbbbbbb-xxxxx"}`, 0, hour, steady(9))
+	m.add(`http_requests_total{code="500", `+ofWeb+`}`, hour, 2*hour, steady(9))
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-bbbbbbbb-zzzzz"}`, 2*hour, end, steady(9))
+	for stuck, last := range map[int]int64{0: end - 90, 1: end} {
+		w := deployment("web")
+		w.Revisions = []apiv1.Revision{
+			{Name: "bbbbbbbb", First: epoch, Last: epoch + end, Current: true, Previous: "5d8f7c6b9"},
+			{Name: "5d8f7c6b9", First: epoch + hour, Last: epoch + last, WorkloadPods: apiv1.WorkloadPods{Pods: stuck, Ended: 1}},
+		}
+		w = m.result(end, w).Workloads[0]
+		if got := figuresOf(w.Revisions[0].Traffic); !strings.HasPrefix(got, "rate 9,") || !strings.Contains(w.Verdict, "from 100.0 % to 0 %") {
+			t.Errorf("with %d stuck pods: %s; %s", stuck, got, w.Verdict)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// suffixLabel tells apart the metrics of a duration in one result. The counter of requests lacks it.
+// suffixLabel tells apart the terms of one result. The increase of the requests lacks it.
 const suffixLabel = "suffix"
 
 // A reporter is a pod that counts the requests of an owner; see [feed.ownerLabel].
@@ -60,7 +60,7 @@ func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p perio
 		all[i] = tally{}
 	}
 	classify := classifierOf(f.statuses)
-	for _, series := range r.query(ctx, f.increases(w, step), p, parts) {
+	for _, series := range f.withBirths(r.query(ctx, f.increases(w, step), p, parts)) {
 		hasStatus, hasFailed := classify(series.Metric)
 		for _, point := range series.Floats {
 			if isCount := point.F >= 0 && point.F < maxCount; !isCount {
@@ -77,7 +77,10 @@ func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p perio
 				c.seconds += f.seconds(point.F)
 			case "_count":
 				c.timed += point.F
-			default:
+			case bornSuffix:
+				c.born += point.F
+				fallthrough
+			case "":
 				c.requests += point.F
 				c.hasStatus = c.hasStatus || hasStatus
 				if hasFailed {
@@ -95,22 +98,17 @@ func (f feed) increases(w *apiv1.Workload, seconds int64) string {
 	increase := func(metric string, by ...string) string {
 		return aggregation("sum", append(by, f.tallyLabels()...), s.over("increase", metric, seconds))
 	}
-	terms := []string{f.births(s, seconds), increase(f.requests(), f.statusLabels()...)}
+	terms := append(f.edges(s, seconds), increase(f.requests(), f.statusLabels()...))
 	if f.duration != "" {
 		for _, suffix := range []string{"_bucket", "_sum", "_count"} {
-			terms = append(terms, fmt.Sprintf(`label_replace(%s, %q, %q, "", "")`, increase(f.duration+suffix, labels.BucketLabel), suffixLabel, suffix))
+			terms = append(terms, withSuffix(increase(f.duration+suffix, labels.BucketLabel), suffix))
 		}
 	}
 	return strings.Join(terms, " or ")
 }
 
-// births returns the requests of the statuses that a scraped pod has first reported in a window. Most libraries create a series at its
-// first request, which increase omits, so a short burst of errors would count as none.
-func (f feed) births(s selector, seconds int64) string {
-	by := append(f.statusLabels(), f.tallyLabels()...)
-	highest := aggregation("sum", by, s.over("max_over_time", f.requests(), seconds))
-	earlier := aggregation("group", by, fmt.Sprintf("%s offset %ds", s.of(f.requests()), seconds))
-	return fmt.Sprintf("%s unless %s and on (pod, %s) %[2]s", highest, earlier, strings.Join(f.scrapeLabels(), ", "))
+func withSuffix(term, suffix string) string {
+	return fmt.Sprintf(`label_replace(%s, %q, %q, "", "")`, term, suffixLabel, suffix)
 }
 
 func (f feed) tallyLabels() []string { return append(f.scrapeLabels(), f.ownerLabel(), model.PodLabel) }

@@ -9,7 +9,10 @@ import (
 
 // verdict describes the rollout from one revision to another. Their traffic may be nil.
 func (j judgement) verdict(before, after *apiv1.Traffic) string {
+	hasEnough := before != nil && after != nil && min(before.Count, after.Count) >= minRequests
 	switch {
+	case j.outcome == tooEarly && !hasEnough:
+		return j.conclusion(nil)
 	case j.outcome == inseparable:
 		return "Errors and latency cannot be compared, because the times of the revisions overlap, and their metrics do not tell them apart."
 	case before == nil:

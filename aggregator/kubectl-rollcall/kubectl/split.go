@@ -37,7 +37,7 @@ func readSplit(ctx context.Context, c *client.Client, of *workloads, by string) 
 	}
 	if len(r.Charts) == 0 {
 		reason := "no known metric has the workload's requests by " + by
-		return nil, errors.New(strings.Join(slices.Concat([]string{reason}, of.TrafficWarnings, r.notes), "\n"))
+		return nil, errors.New(strings.Join(slices.Concat([]string{reason}, of.TrafficWarnings, r.notes), ". "))
 	}
 	for _, chart := range r.Charts {
 		result, warnings, err := c.Query(ctx, chart.Query, of.period.end)
@@ -52,6 +52,11 @@ func readSplit(ctx context.Context, c *client.Client, of *workloads, by string) 
 			r.add(s.Labels, chart.Figure, s.Value)
 		}
 	}
+	// Some libraries create a series for each status in advance.
+	maps.DeleteFunc(r.Items, func(_ string, figures map[string]*float64) bool {
+		rate := figures[apiv1.RateFigure]
+		return rate != nil && *rate == 0
+	})
 	return r, nil
 }
 
@@ -63,7 +68,7 @@ func (r *split) add(series map[string]string, figure string, value float64) {
 	for _, label := range slices.Sorted(maps.Keys(series)) {
 		values = append(values, series[label])
 	}
-	name := cmp.Or(strings.Join(values, " "), "<none>")
+	name := cmp.Or(strings.Join(slices.Compact(values), " "), "<none>")
 	if r.Items[name] == nil {
 		r.Items[name] = map[string]*float64{}
 	}
@@ -114,7 +119,7 @@ func (r *split) rows(format func(figure string, v *float64) string) (all [][]str
 
 func (r *split) remarks() (lines []string) {
 	if len(r.Items) == 0 {
-		lines = append(lines, "There are no samples of requests at the end of the period; choose another with --at.")
+		lines = append(lines, "No requests were counted at the end of the period; choose another with --at.")
 	}
 	for _, warning := range r.Warnings {
 		lines = append(lines, "Some requests may be missing: "+warning+".")

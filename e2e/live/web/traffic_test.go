@@ -7,7 +7,7 @@ func testEndpoint(b *tab, s *story) {
 	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", "since")
 	u.follow("#problems li[data-type=bad_rollout] a", rollout.Workload.Name)
 	b.shows("#verdict", "The rollout raised errors and latency", "CPU per request")
-	b.shows("#served", "Errors", "0.20 %", "Latency p95")
+	b.shows("#served", "Errors", "%", "Latency p95")
 	b.shows(errorChart, "Errors (%)", "http_requests_total")
 	await(b, `document.querySelectorAll("#traffic .marks a[data-type=rollout]").length`, 3)
 

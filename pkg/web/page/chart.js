@@ -35,6 +35,7 @@ export class Chart {
   // size, coverage}.
   //   - lines are {label, color, values}. A line is dotted if it has isDotted, or where its certain(i)
   //     is false, and may have its own history. One without a label is only drawn.
+  //     One with hasEnded has no value in the legend.
   //   - bands are {label, href, color, values}, stacked with the first on top.
   //     They are hatched where certain(i) is false.
   //   - peaks are bars on top of the bands; see peaks.js.
@@ -104,7 +105,7 @@ export class Chart {
     this.legend.replaceChildren(
       ...this.bands.map(band => h(band.href ? 'a' : 'span', { href: band.href, title: band.label, onpointerenter: stress(band), onfocus: stress(band), onpointerleave: stress(), onblur: stress() },
         swatch(band, 'band'), band.label)),
-      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, withUnit(this.unit, newest(line.values))))),
+      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, withUnit(this.unit, line.hasEnded ? NaN : newest(line.values))))),
       ...this.levels.filter(level => level.value > this.plot.ceiling).map(level => h('span', {}, `${level.label} ${withUnit(this.unit, level.value)}`)),
       ...[this.note?.(this.history.size - 1) ?? ''].flat());
     if (focused) this.legend.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });

@@ -20,6 +20,7 @@ const colored = 6;
  * @property {string} query
  * @property {number} [threshold]
  * @property {(labels: Labels) => boolean} [keep] Selects among the series of the result.
+ * @property {boolean} [isQuiet] Leaves the warnings to the caller.
  * @property {Child} [caption]
  * @property {string} [emptyText] Explains a complete result without series.
  * @property {string} [unnamed] The name of a series without labels.
@@ -36,6 +37,8 @@ export class QueryChart {
   marks = [];
   /** @type {Parameters<Chart['show']>[0] | undefined} */
   content;
+  /** @type {string[]} */
+  warnings = [];
   notes = h('div', { class: 'soft' });
 
   /**
@@ -57,7 +60,16 @@ export class QueryChart {
   }
 
   /** @param {ChartQuery} chartQuery */
-  async update({ query, threshold, keep = () => true, caption, emptyText, unnamed = 'value', colors = new Map() }) {
+  async update({
+    query,
+    threshold,
+    keep = () => true,
+    isQuiet,
+    caption,
+    emptyText,
+    unnamed = 'value',
+    colors = new Map(),
+  }) {
     this.wanted = query;
     const { time } = this.page.state;
     const steps = stepsOf(time, points);
@@ -82,6 +94,7 @@ export class QueryChart {
     }
     if (query !== this.wanted) return;
     const warnings = response.warnings ?? [];
+    this.warnings = warnings;
     const series = response.data.result.filter(({ metric }) => keep(metric));
     const lines = series
       .map(({ metric, values }) => ({ label: nameOf(metric, series) || unnamed, values: readSteps(values, steps) }))
@@ -98,7 +111,7 @@ export class QueryChart {
     const link = h('a', { href: write({ path: ['query'], time, options: { q: query } }) }, 'Open in Query');
     replace(
       this.notes,
-      warnings.map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
+      !isQuiet && warnings.map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
       h('p', {}, caption, grey, link),
     );
     // Missing nodes may return, whereas a source that was off stays so for that time.
@@ -108,7 +121,7 @@ export class QueryChart {
 }
 
 /**
- * @param {{label: string}[]} lines
+ * @param {{label: string, values: Float64Array}[]} lines
  * @param {Map<string, string>} preferred
  * @returns {object[]} the lines, each with another colour
  */
@@ -119,7 +132,8 @@ function withColors(lines, preferred) {
     const color = kept[i] ?? [...free][0];
     free.delete(color);
     if (!preferred.has(line.label)) preferred.set(line.label, color);
-    return { ...line, color };
+    // The last rate of a series that has ended covers only a part of its window.
+    return { ...line, color, hasEnded: line.values.subarray(-2).every(Number.isNaN) };
   });
 }
 

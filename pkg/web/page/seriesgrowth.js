@@ -189,10 +189,7 @@ export class SeriesGrowth {
    */
   async count(jobs, time) {
     const wanted = jobs.map(({ metric }) => jobOf(metric));
-    const largest = await this.query(
-      `topk ${byJob} (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`,
-      time,
-    );
+    const largest = await this.query(`topk ${byJob} (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`, time);
     const targets = largest.filter(({ metric }) => wanted.includes(jobOf(metric)));
     const counted = new Map();
     if (!targets.length) return counted;

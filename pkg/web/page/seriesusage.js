@@ -67,7 +67,13 @@ export class SeriesUsage {
     /** @type {import('./table.js').Column<Namespace>[]} */
     const columns = [
       { key: 'namespace', title: 'Namespace', value: row => row.namespace, cell: row => this.name(row) },
-      { key: 'series', title: 'Series', number: true, value: row => (row.overLimit ? Number.MAX_SAFE_INTEGER : row.series), cell: row => formatted(row.series) },
+      {
+        key: 'series',
+        title: 'Series',
+        number: true,
+        value: row => (row.overLimit ? Number.MAX_SAFE_INTEGER : row.series),
+        cell: row => formatted(row.series),
+      },
       usageColumn('onNode', 'Most on one node'),
     ];
     if (seesNodes) columns.push(usageColumn('fullestNode', 'Its fullest node'));
@@ -90,7 +96,8 @@ export class SeriesUsage {
     const href = write({ ...this.page.state, options: { namespace } });
     return [
       namespace ? h('a', { href }, namespace) : 'No namespace',
-      overLimit > 0 && h('small', { class: 'below bad' }, `${count(overLimit, 'target exceeds', 'targets exceed')} a limit`),
+      overLimit > 0 &&
+        h('small', { class: 'below bad' }, `${count(overLimit, 'target exceeds', 'targets exceed')} a limit`),
       uncounted > 0 &&
         h('small', { class: 'below' }, `without ${count(uncounted, 'target that is', 'targets that are')} not up`),
     ];

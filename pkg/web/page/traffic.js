@@ -4,12 +4,12 @@ import { h, replace, sentence } from './dom.js';
 import { plainWarning } from './promql.js';
 import { QueryChart } from './querychart.js';
 import { here, keepOption, write } from './state.js';
-import { duration, percent, plain, seconds } from './units.js';
+import { duration, finePercent, plain, seconds } from './units.js';
 
 /** @type {Record<string, {title: string, unit: Unit}>} */
 const figures = {
   rate: { title: 'Requests a second', unit: plain },
-  errors: { title: 'Errors', unit: percent },
+  errors: { title: 'Errors', unit: finePercent },
   p95: { title: 'Latency, p95', unit: seconds },
   mean: { title: 'Latency, mean', unit: seconds },
 };
@@ -33,7 +33,9 @@ export class TrafficCharts {
   choices = h('nav', { class: 'choice', 'aria-label': 'Split requests by' });
   grid = h('div', { class: 'trio' });
   notes = h('div', { class: 'soft' });
-  element = h('section', { id: 'traffic' }, this.choices, this.grid, this.notes);
+  /** The warnings of the charts, which mostly have the same. */
+  lacks = h('div');
+  element = h('section', { id: 'traffic' }, this.choices, this.grid, this.lacks, this.notes);
 
   /** @param {Page} page */
   constructor(page) {
@@ -106,8 +108,11 @@ export class TrafficCharts {
       const caption = [h('code', {}, metric), ` over ${duration(window)}. `, !split && `It has no ${this.by}. `];
       const emptyText = figure === 'errors' && by === 'status' ? 'No errors were counted' : undefined;
       const unnamed = by ? 'none' : 'all';
-      return this.chartOf(figure).update({ query, caption, emptyText, unnamed, colors: this.colors });
+      return this.chartOf(figure).update({ query, caption, emptyText, unnamed, colors: this.colors, isQuiet: true });
     });
     await Promise.all(updates);
+    const warnings = new Set(wholes.flatMap(({ figure }) => this.charts.get(figure)?.warnings ?? []));
+    const paragraphs = [...warnings].map(text => h('p', { class: 'warm' }, sentence(plainWarning(text))));
+    replace(this.lacks, paragraphs);
   }
 }

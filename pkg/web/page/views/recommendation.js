@@ -46,7 +46,12 @@ export function recommendation(reload, workload, { recommendationRule, throttlin
 export function ruleDisclosure(rule) {
   const open = document.querySelector('#advice-rule[open]') !== null;
   const paragraphs = rule.split('\n').map(text => h('p', {}, text));
-  return h('details', { id: 'advice-rule', open }, h('summary', { class: 'soft' }, 'How the recommendations are computed'), paragraphs);
+  return h(
+    'details',
+    { id: 'advice-rule', open },
+    h('summary', { class: 'soft' }, 'How the recommendations are computed'),
+    paragraphs,
+  );
 }
 
 /** @param {WorkloadContainer[]} containers */

@@ -131,7 +131,8 @@ export class WorkloadsView {
     replace(this.sum, sum && rows.length > 0 && resources.map(resource => total(sum, resource)));
     replace(
       this.rule,
-      throttlingUnknown && h('p', { class: 'soft' }, `Throttling may hide a higher need for CPU: ${throttlingUnknown}.`),
+      throttlingUnknown &&
+        h('p', { class: 'soft' }, `Throttling may hide a higher need for CPU: ${throttlingUnknown}.`),
       recommendationRule && ruleDisclosure(recommendationRule),
     );
     this.namespaces.element.hidden = namespaces.length < 2;

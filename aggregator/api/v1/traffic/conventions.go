@@ -28,7 +28,7 @@ var (
 // conventions lists the known metrics. If several count the same requests, the first is used: an application's own have
 // more detail than those of its sidecar. Each comment names the source of the facts.
 var conventions = slices.Concat(
-	// open-telemetry/semantic-conventions: docs/http/http-metrics.md, docs/rpc/rpc-metrics.md, and their migration guides.
+	// open-telemetry/semantic-conventions: the metrics of HTTP and RPC, and their migration guides.
 	openTelemetry(convention{
 		duration:  "http.server.request.duration",
 		statuses:  []status{{"http.response.status_code", httpCodes}, {"error.type", errorTypes}},

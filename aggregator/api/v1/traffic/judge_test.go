@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // The rollout happens at this time since the epoch, and takes a minute.
@@ -121,7 +122,8 @@ func healthyClimates(share float64, dice *rand.Rand) map[string]climate {
 	}
 }
 
-func TestNoFalseAlarm(t *testing.T) {
+func TestNoFalseAlarm_Slow(t *testing.T) {
+	testenv.Slow(t, "simulates each request around 192 rollouts")
 	t.Parallel()
 	const rollouts = 24
 	for name := range healthyClimates(0, nil) {

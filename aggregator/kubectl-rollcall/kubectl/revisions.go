@@ -89,7 +89,7 @@ func (r *revisions) tables() []table {
 			[]string{c.Name, "cpu", millicores(c.Requests.CPU), millicores(to.Requests.CPU), millicores(c.Limits.CPU), millicores(to.Limits.CPU), "-"},
 			[]string{c.Name, "memory", mebibytes(c.Requests.Memory), mebibytes(to.Requests.Memory), mebibytes(c.Limits.Memory), mebibytes(to.Limits.Memory), strconv.Itoa(c.OOMKills)})
 	}
-	return []table{past, revisionTraffic(w), {title: w.Verdict}, advice}
+	return []table{past, revisionTraffic(w), {title: strings.Join(w.TrafficNotes, " ")}, {title: w.Verdict}, advice}
 }
 
 func revisionName(v client.Revision) string {
@@ -139,7 +139,7 @@ func (r *revisions) remarks() (lines []string) {
 		if w.RevisionsNotListed > 0 {
 			lines = append(lines, fmt.Sprintf("%d earlier revisions are not listed.", w.RevisionsNotListed))
 		}
-		lines = slices.Concat(lines, w.TrafficNotes, w.Notes)
+		lines = append(lines, w.Notes...)
 		for _, c := range w.Containers {
 			if c.Recommended == (client.Recommendation{}) {
 				lines = append(lines, fmt.Sprintf("There is too little data for a recommendation for %s.", c.Name))

@@ -224,7 +224,7 @@ components:
       schema:
         type: string
     top-p95:
-      description: What the [percentile of a namespace or workload](../api.md#peaks-of-sums)
+      description: What the [percentile of a namespace or workload](../api.md#rankings)
         is computed from.
       example: means
       in: query
@@ -1920,6 +1920,8 @@ components:
             properties:
               by:
                 type: string
+              ceiling:
+                type: number
               figure:
                 type: string
               metric:
@@ -2028,6 +2030,10 @@ components:
         total:
           format: int64
           type: integer
+        trafficFailed:
+          description: Whether reading the traffic has failed, so that another request
+            may succeed.
+          type: boolean
         trafficWarnings:
           items:
             type: string

@@ -63,7 +63,7 @@ func parameters() []parameter {
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
 		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](../api.md#rankings) to sort by."},
-		{"p95", "top", oneOf("slots", "means"), "means", "What the [percentile of a namespace or workload](../api.md#peaks-of-sums) is computed from."},
+		{"p95", "top", oneOf("slots", "means"), "means", "What the [percentile of a namespace or workload](../api.md#rankings) is computed from."},
 		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
 		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},
@@ -210,6 +210,7 @@ func schemas(t *testing.T) object {
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
 	workloads["properties"].(object)["trafficWarnings"] = array(text)
+	workloads["properties"].(object)["trafficFailed"] = described(object{"type": "boolean"}, "Whether reading the traffic has failed, so that another request may succeed.")
 	growing := schemaOf(reflect.TypeFor[GrowthList]())["properties"].(object)
 	growing["coverage"] = ref("Coverage")
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)

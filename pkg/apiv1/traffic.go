@@ -49,6 +49,8 @@ type TrafficChart struct {
 	Query  string `json:"query"`
 	// Window is that of the query's rates, in seconds.
 	Window int64 `json:"window"`
+	// Ceiling is the highest bound of a histogram, in seconds. A quantile with this value may be any higher one.
+	Ceiling float64 `json:"ceiling,omitempty"`
 }
 
 // FormatRatio formats a share of requests as a percentage, without rounding a small one to 0.

@@ -45,7 +45,9 @@ type WorkloadResult struct {
 	ThrottlingUnknown string
 	// TrafficWarnings describe what the traffic of the workloads lacks. Coverage does not.
 	TrafficWarnings []string
-	Coverage        coverage.Coverage
+	// TrafficFailed is set if one of them is an error, so that another request may succeed.
+	TrafficFailed bool
+	Coverage      coverage.Coverage
 }
 
 // Requested holds what the pods that have a node request together, and the part of that above their 95th percentile.

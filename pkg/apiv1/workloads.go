@@ -83,7 +83,8 @@ func (h *handler) workloads(c *gin.Context) {
 		Rule       string         `json:"recommendationRule,omitempty"`
 		Throttling string         `json:"throttlingUnknown,omitempty"`
 		Traffic    []string       `json:"trafficWarnings,omitempty"`
-	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown, a.TrafficWarnings}, &a.Coverage)
+		Failed     bool           `json:"trafficFailed,omitempty"`
+	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown, a.TrafficWarnings, a.TrafficFailed}, &a.Coverage)
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {

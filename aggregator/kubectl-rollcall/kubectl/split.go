@@ -86,16 +86,20 @@ func (r *split) tables() []table {
 		}
 		t.columns = append(t.columns, column{title: title})
 	}
-	t.rows = r.rows(func(name string, v *float64) string {
-		switch name {
-		case apiv1.RateFigure:
-			return figure(v, perSecond)
-		case apiv1.ErrorsFigure:
-			return figure(v, apiv1.FormatRatio)
-		}
-		return figure(v, apiv1.FormatSeconds)
-	})
+	t.rows = r.rows(formatFigure)
 	return []table{t}
+}
+
+func formatFigure(chart apiv1.TrafficChart, v *float64) string {
+	switch {
+	case chart.Figure == apiv1.RateFigure:
+		return figure(v, perSecond)
+	case chart.Figure == apiv1.ErrorsFigure:
+		return figure(v, apiv1.FormatRatio)
+	case v != nil && chart.Ceiling > 0 && *v >= chart.Ceiling:
+		return ">" + figure(v, apiv1.FormatSeconds)
+	}
+	return figure(v, apiv1.FormatSeconds)
 }
 
 func (r *split) records() [][]string {
@@ -103,14 +107,14 @@ func (r *split) records() [][]string {
 	for _, chart := range r.Charts {
 		header = append(header, chart.Figure)
 	}
-	return append([][]string{header}, r.rows(func(_ string, v *float64) string { return decimal(v) })...)
+	return append([][]string{header}, r.rows(func(_ apiv1.TrafficChart, v *float64) string { return decimal(v) })...)
 }
 
-func (r *split) rows(format func(figure string, v *float64) string) (all [][]string) {
+func (r *split) rows(format func(apiv1.TrafficChart, *float64) string) (all [][]string) {
 	for _, name := range slices.Sorted(maps.Keys(r.Items)) {
 		row := []string{name}
 		for _, chart := range r.Charts {
-			row = append(row, format(chart.Figure, r.Items[name][chart.Figure]))
+			row = append(row, format(chart, r.Items[name][chart.Figure]))
 		}
 		all = append(all, row)
 	}

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
 func TestSplit(t *testing.T) {
@@ -24,6 +26,15 @@ func TestSplit(t *testing.T) {
 		got := call(t.Context(), false, strings.Fields("workload deploy/cart -n shop --by endpoint --server "+server.URL+" "+flags)...)
 		if !strings.Contains(strings.Join(strings.Fields(got), " "), want) || !strings.Contains(got, "node-1 is missing") {
 			t.Errorf("with %q, got\n%s\nwant %q and the warning", flags, got, want)
+		}
+	}
+}
+
+func TestQuantileBeyondBucketsIsBound(t *testing.T) {
+	chart := apiv1.TrafficChart{Figure: apiv1.P95Figure, Ceiling: 1}
+	for seconds, want := range map[float64]string{0.9: "900ms", 1: ">1.00s"} {
+		if got := formatFigure(chart, &seconds); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

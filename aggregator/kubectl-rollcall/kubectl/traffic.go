@@ -24,7 +24,7 @@ func workloadTraffic(all []client.Workload) table {
 	t := trafficTable("WORKLOAD")
 	for _, w := range all {
 		if w.Traffic != nil {
-			t.title = fmt.Sprintf("Requests in the last %d minutes of the period:", (w.Traffic.To-w.Traffic.From)/60)
+			t.title = "Requests at the end of the period:"
 			t.rows = append(t.rows, trafficRow(reference(state.Kind(w.Kind), w.Name), w.Traffic))
 		}
 	}

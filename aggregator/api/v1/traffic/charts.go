@@ -20,6 +20,8 @@ const (
 	minWindow, slowWindow = 3 * 60, 15 * 60
 	// windowsPerChart is below the points of any chart, so that no requests fall between two points.
 	windowsPerChart = 60
+	// wideBucket is the ratio of a bucket's bounds from which its middle may be twice the true value.
+	wideBucket = 4
 	// revisionLabel is that of a split by revision.
 	revisionLabel = "revision"
 )
@@ -32,15 +34,18 @@ type charter struct {
 	window   int64
 	// mayRepeat is set if a pod may be scraped twice.
 	mayRepeat bool
+	// ceiling is [apiv1.TrafficChart.Ceiling].
+	ceiling float64
 }
 
-// addCharts sets the charts of a workload, and the notes on those that it cannot have. seen is a part of p in which it has series.
-func (r *reader) addCharts(ctx context.Context, f feed, w *apiv1.Workload, p, seen period.Period) {
+// addCharts sets the charts of a workload, and the notes on those that it cannot have.
+func (r *reader) addCharts(ctx context.Context, of reading, w *apiv1.Workload, p period.Period) {
+	f := of.feed
 	all := f.selector(w, nil)
 	counter := charter{feed: f, workload: w, shape: r.shapeOf(ctx, f, all, f.requests(), p)}
 	counter.mayRepeat = f.hasTwinServices || len(counter.shape[targets.JobLabel]) > 1
 	counter.window = max(minWindow, 60*int64(math.Round(float64(lengthOf(p))/windowsPerChart/60)))
-	if counter.shape.has(targets.JobLabel, ".*-slow") {
+	if f.isSlow || counter.shape.has(targets.JobLabel, ".*-slow") {
 		counter.window = max(counter.window, slowWindow)
 	}
 	counter.add(apiv1.RateFigure, f.requests(), counter.rate)
@@ -55,12 +60,16 @@ func (r *reader) addCharts(ctx context.Context, f feed, w *apiv1.Workload, p, se
 	}
 
 	timer := counter
-	timer.shape = r.shapeOf(ctx, f, all.with(labels.BucketLabel, labels.MatchNotEqual, "+Inf"), f.duration+"_bucket", seen)
+	timer.shape = r.shapeOf(ctx, f, all.with(labels.BucketLabel, labels.MatchNotEqual, "+Inf"), f.duration+"_bucket", of.during)
 	if len(timer.shape) > 0 {
+		timer.ceiling = of.highestBound()
 		timer.add(apiv1.P95Figure, f.duration, timer.p95)
+		if lower, upper := of.bucketOfP95(); lower > 0 && upper >= wideBucket*lower {
+			addNote(w, "The p95 is a rough estimate, because %s has no bucket between %s and %s.", f.duration, apiv1.FormatSeconds(lower), apiv1.FormatSeconds(upper))
+		}
 		return
 	}
-	timer.shape = r.shapeOf(ctx, f, all, f.duration+"_sum", seen)
+	timer.shape = r.shapeOf(ctx, f, all, f.duration+"_sum", of.during)
 	if len(timer.shape) == 0 {
 		addNote(w, "Latency is unknown, because there is no histogram %s.", f.duration)
 		return
@@ -92,7 +101,7 @@ func (c *charter) add(figure, metric string, queryOf func(split) string) {
 		splits = append(splits, split{apiv1.ByPod, []string{model.PodLabel}}, split{apiv1.ByRevision, []string{revisionLabel}})
 	}
 	for _, by := range splits {
-		chart := apiv1.TrafficChart{Figure: figure, By: by.name, Metric: metric, Query: queryOf(by), Window: c.window}
+		chart := apiv1.TrafficChart{Figure: figure, By: by.name, Metric: metric, Query: queryOf(by), Window: c.window, Ceiling: c.ceiling}
 		c.workload.TrafficCharts = append(c.workload.TrafficCharts, chart)
 	}
 }

@@ -9,7 +9,11 @@ import (
 // sampleOf returns the counts of a cohort in parts of a period. It has more parts if there are enough requests for them.
 func (r *reader) sampleOf(ctx context.Context, c *cohort, p period.Period) sample {
 	const maxParts = 12
-	parts := min(maxParts, int(lengthOf(p)/minLength), int(min(c.counts.requests, maxCount)/minRequests))
+	partLength := int64(minLength)
+	if c.feed.isSlow {
+		partLength = slowWindow
+	}
+	parts := min(maxParts, int(lengthOf(p)/partLength), int(min(c.counts.requests, maxCount)/minRequests))
 	parts = max(3, parts/3*3)
 	s := sample{seconds: lengthOf(p), isPartial: len(r.lacks) > 0}
 	for _, t := range r.tallies(ctx, c.feed, c.workload, p, parts) {

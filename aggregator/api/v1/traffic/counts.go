@@ -91,6 +91,25 @@ func (c *counts) p95() (seconds float64, bound string) {
 	return seconds, bound
 }
 
+// bounds returns the finite ones of the buckets, in order.
+func (c *counts) bounds() []float64 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.buckets)), func(bound float64) bool { return math.IsInf(bound, 1) })
+}
+
+// highestBound returns 0 if there are no buckets.
+func (c *counts) highestBound() float64 { return slices.Max(append(c.bounds(), 0)) }
+
+// bucketOfP95 returns the bounds between which it is interpolated, or zeros.
+func (c *counts) bucketOfP95() (lower, upper float64) {
+	for _, upper := range c.bounds() {
+		if c.buckets[upper] >= quantile*c.buckets[math.Inf(1)] {
+			return lower, upper
+		}
+		lower = upper
+	}
+	return 0, 0
+}
+
 // traffic converts the counts of a period to their API type.
 func (c *counts) traffic(f feed, p period.Period) *apiv1.Traffic {
 	p95, bound := c.p95()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -12,14 +13,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// maxFeeds limits those of one request, each of which takes a query.
+// maxFeeds limits those of one request, each of which takes three queries, or six if it is scraped slowly.
 const maxFeeds = 32
 
 // A reading is what a feed has counted of one workload.
 type reading struct {
-	feed feed
+	feed   feed
+	during period.Period
 	*counts
 }
+
+func (r reading) perSecond() float64 { return r.requests / float64(lengthOf(r.during)) }
 
 // detect returns the readings of each of some workloads in a namespace. The first is the one to use, because readings may count
 // the same requests. A proxy in front of a workload counts only if its pods report nothing.
@@ -31,15 +35,8 @@ func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p period.Per
 	}
 	found := map[*apiv1.Workload][]reading{}
 	read := func(f feed, workloads []*apiv1.Workload) {
-		t := r.tallies(ctx, f, only, p, 1)[0]
-		for _, w := range workloads {
-			if len(t) == 0 || ctx.Err() != nil {
-				r.err = cmp.Or(r.err, ctx.Err())
-				return
-			}
-			if own := t.of(matching(f.ownerLabel(), f.ownerPattern(w)).Matches); len(own) > 0 {
-				found[w] = append(found[w], reading{f, sumOf(own)})
-			}
+		for w, one := range r.readFeed(ctx, f, only, workloads, p) {
+			found[w] = append(found[w], one)
 		}
 	}
 	followed := r.conventionsIn(ctx, namespace, only, p)
@@ -59,6 +56,42 @@ func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p period.Per
 	}
 	for _, readings := range found {
 		sortReadings(readings)
+	}
+	return found
+}
+
+// readFeed returns the readings of those workloads that have one. only is nil unless the request is for a single workload.
+// A workload that is scraped too rarely for the period gets a longer one.
+func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) map[*apiv1.Workload]reading {
+	byPeriod := map[period.Period]tally{p: r.tallies(ctx, f, only, p, 1)[0]}
+	present := r.presenceIn(ctx, f, only, p)
+	if len(byPeriod[p])+len(present) == 0 {
+		return nil
+	}
+	slowOwners := r.slowOwners(ctx, f, only, p, present)
+	found := map[*apiv1.Workload]reading{}
+	var slow []*apiv1.Workload
+	for _, w := range all {
+		if ctx.Err() != nil {
+			r.err = cmp.Or(r.err, ctx.Err())
+			return found
+		}
+		isOwn := matching(f.ownerLabel(), f.ownerPattern(w)).Matches
+		if slices.ContainsFunc(slowOwners, isOwn) {
+			slow = append(slow, w)
+			continue
+		}
+		during := present.trim(p, isOwn)
+		if byPeriod[during] == nil {
+			r.withoutLacks(func() { byPeriod[during] = r.tallies(ctx, f, only, during, 1)[0] })
+		}
+		if own := byPeriod[during].of(isOwn); len(own) > 0 {
+			found[w] = reading{f, during, sumOf(own)}
+		}
+	}
+	if len(slow) > 0 {
+		f.isSlow = true
+		maps.Copy(found, r.readFeed(ctx, f, only, slow, period.Period{From: p.To - slowWindow, To: p.To}))
 	}
 	return found
 }
@@ -95,10 +128,10 @@ func (r *reader) hasTwinServices(ctx context.Context, namespace string, w *apiv1
 func sortReadings(all []reading) {
 	var busiest float64
 	for _, r := range all {
-		busiest = max(busiest, r.requests)
+		busiest = max(busiest, r.perSecond())
 	}
 	merit := func(r reading) (points int) {
-		if r.requests >= busiest/2 {
+		if r.perSecond() >= busiest/2 {
 			points += 4
 		}
 		if r.hasStatus {

@@ -5,6 +5,7 @@
 //	feed.go         the series of a convention that describe some workloads
 //	detect.go       the choice of one feed for each workload
 //	tally.go        what a feed has counted in some time
+//	presence.go     when it has had series
 //	charts.go       the PromQL of a workload's charts
 //	revisions.go    the pods and the time of each revision
 //	compare.go      the samples around a rollout

@@ -23,6 +23,8 @@ type feed struct {
 	scope selector
 	// hasTwinServices is set if one job scrapes a pod through several Services.
 	hasTwinServices bool
+	// isSlow is set if a rate needs slowWindow.
+	isSlow bool
 }
 
 // ownFeed returns that of the pods in a namespace.

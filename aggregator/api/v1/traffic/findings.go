@@ -79,9 +79,16 @@ func (s *Rollouts) recall(of rollout) finding {
 func (s *Rollouts) remember(of rollout, f finding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.findings, func(r rollout, _ finding) bool { return r.age() > recentRollout })
-	if s.findings == nil || len(s.findings) >= maxFindings {
+	if s.findings == nil {
 		s.findings = map[rollout]finding{}
+	}
+	if len(s.findings) >= maxFindings { // Of expired findings, only problems are still needed.
+		maps.DeleteFunc(s.findings, func(r rollout, f finding) bool {
+			return r.age() > recentRollout || f.verdict == "" && time.Now().After(f.expires)
+		})
+	}
+	if len(s.findings) >= maxFindings {
+		clear(s.findings)
 	}
 	s.findings[of] = f
 }

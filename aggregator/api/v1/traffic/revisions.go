@@ -105,10 +105,11 @@ func (c *cohort) has(owner string) bool {
 
 // readCohort sets the traffic of a revision, if it has any series.
 func (r *reader) readCohort(ctx context.Context, c *cohort) {
-	r.withoutLacks(func() { c.sampled = r.scrapedIn(ctx, c, lastOf(c.serving, sampleLength)) })
-	if c.sampled.Empty() {
+	p := lastOf(c.serving, sampleLength)
+	if p.Empty() {
 		return
 	}
+	c.sampled = r.presenceIn(ctx, c.feed, c.workload, p).trim(p, c.has)
 	t := r.tallies(ctx, c.feed, c.workload, c.sampled, 1)[0]
 	own := t.of(c.has)
 	if len(own) == 0 {
@@ -119,24 +120,6 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 	if c.feed.isOfPods() { // A proxy in front of them may see only some requests.
 		r.withoutLacks(func() { c.revision.Traffic.CPUPerRequest = known(r.cpuPerRequest(ctx, c, t)) })
 	}
-}
-
-// scrapedIn returns a period without the time before the workload's first series, as just after an installation.
-func (r *reader) scrapedIn(ctx context.Context, c *cohort, p period.Period) period.Period {
-	const precision = 30 // seconds
-	parts := int(lengthOf(p) / precision)
-	if parts < 1 {
-		return period.Period{}
-	}
-	present := aggregation("group", nil, c.feed.selector(c.workload, c.feed.endpoints).of(c.feed.requests()))
-	found := r.query(ctx, present, p, parts)
-	if len(found) == 0 {
-		return p
-	}
-	if points := found[0].Floats; len(points) < parts {
-		p.From = points[0].T / 1000
-	}
-	return p
 }
 
 // cpuPerRequest returns the seconds of the cohort's pods that have both usage and requests, or NaN.

@@ -58,6 +58,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	}
 	result.TrafficWarnings = r.lacks
 	if r.err != nil {
+		result.TrafficFailed = true
 		result.TrafficWarnings = append(result.TrafficWarnings, "the metrics of requests could not be read: "+r.err.Error())
 	}
 	return result, nil
@@ -70,33 +71,32 @@ func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p pe
 		all = append(all, &workloads[i])
 	}
 	for w, readings := range r.detect(ctx, all, p) {
-		w.Traffic = readings[0].traffic(readings[0].feed, p)
+		w.Traffic = readings[0].traffic(readings[0].feed, readings[0].during)
 	}
 }
 
 // describe sets the traffic of a workload and of its revisions, its charts and its verdict.
 func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p period.Period) {
-	seen := lastOf(p, currentLength)
-	readings := r.detect(ctx, []*apiv1.Workload{w}, seen)[w]
+	current := lastOf(p, currentLength)
+	readings := r.detect(ctx, []*apiv1.Workload{w}, current)[w]
 	if len(readings) > 0 {
-		w.Traffic = readings[0].traffic(readings[0].feed, seen)
-	} else if seen != p {
-		seen = p
-		r.withoutLacks(func() { readings = r.detect(ctx, []*apiv1.Workload{w}, seen)[w] })
+		w.Traffic = readings[0].traffic(readings[0].feed, readings[0].during)
+	} else if current != p {
+		r.withoutLacks(func() { readings = r.detect(ctx, []*apiv1.Workload{w}, p)[w] })
 	}
 	if r.err != nil {
 		return
 	}
 	if len(readings) == 0 {
 		if len(r.lacks) == 0 {
-			w.TrafficNotes = []string{r.whyNoTraffic(ctx, w, lastOf(p, currentLength))}
+			w.TrafficNotes = []string{r.whyNoTraffic(ctx, w, current)}
 		}
 		return
 	}
-	f := readings[0].feed
-	s.compareRevisions(ctx, r, f, w, p)
-	r.withoutLacks(func() { r.addCharts(ctx, f, w, p, seen) }) // Each chart has its own warnings.
-	if r.err != nil {                                          // The metrics are not to blame, and the queries may count requests twice.
+	s.compareRevisions(ctx, r, readings[0].feed, w, p)
+	// Each chart has its own warnings.
+	r.withoutLacks(func() { r.addCharts(ctx, readings[0], w, p) })
+	if r.err != nil { // The metrics are not to blame, and the queries may count requests twice.
 		w.TrafficNotes = nil
 		w.TrafficCharts = nil
 	}
@@ -136,7 +136,7 @@ func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.P
 	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).of(targets.Up)), p, 1)
 	switch {
 	case len(r.conventionsIn(ctx, w.Namespace, w, p)) > 0:
-		return "The pods have reported no requests yet, apart from probes."
+		return "The pods have reported no requests yet, apart from probes. The first figures take three scrapes."
 	case len(up) == 0:
 		return metricsHint + ", and add a PodMonitor."
 	case up[0].Floats[0].F == 0:

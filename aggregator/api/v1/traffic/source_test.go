@@ -53,7 +53,7 @@ func (m *memory) serve(target string, l library) {
 		}
 		add(l.histogram+"_count", "", rate)
 		add(l.histogram+"_sum", "", rate*0.05*l.second)
-		for bound, share := range map[float64]float64{0.1: 0.9, 0.5: 1, math.Inf(1): 1} {
+		for bound, share := range map[float64]float64{0.2: 0.9, 0.4: 1, math.Inf(1): 1} {
 			add(l.histogram+"_bucket", fmt.Sprintf(`, le="%v"`, bound*l.second), share*rate)
 		}
 	}
@@ -102,6 +102,9 @@ func TestLibraries(t *testing.T) {
 				if got := m.lines(w, apiv1.ErrorsFigure, by, hour); !strings.HasSuffix(got, want) || strings.Contains(got, " ") {
 					t.Errorf("the errors by %s are %q, want %q", by, got, want)
 				}
+			}
+			if got := w.TrafficCharts[len(w.TrafficCharts)-1].Ceiling; got != 0.4 {
+				t.Errorf("the ceiling of p95 is %v", got)
 			}
 			if len(w.TrafficNotes) > 0 {
 				t.Errorf("needless notes: %q", w.TrafficNotes)
@@ -187,11 +190,15 @@ func TestUnknownFiguresAreExplained(t *testing.T) {
 				m.add(name, born, hour, func(at int64) float64 { return map[int64]float64{born: 60}[at] })
 			}
 		}, "rate 12, errors 0.25, mean 0.05, p95 0.3", "The charts and the latency lack 17 %"},
+		"wide buckets": {func(m *memory) {
+			m.drop(`le="0.4"`)
+			m.add(`http_request_duration_seconds_bucket{le="1", `+ofWeb+"}", 0, hour, steady(10))
+		}, "rate 10, errors 0.1, mean 0.05, p95 0.6", "The p95 is a rough estimate, because http_request_duration_seconds has no bucket between 200 ms and 1.00 s."},
 		"no buckets":     {func(m *memory) { m.drop(`le="0`) }, "rate 10, errors 0.1, mean 0.05, p95 ?", "Latency is a mean"},
 		"no duration":    {func(m *memory) { m.drop("duration") }, "rate 10, errors 0.1, mean ?, p95 ?", "Latency is unknown"},
 		"no failure":     {func(m *memory) { m.drop(`code="500"`) }, "rate 9, errors 0, mean 0.05, p95 0.3", ""},
-		"low buckets":    {func(m *memory) { m.drop(`le="0.5"`) }, "rate 10, errors 0.1, mean 0.05, p95 >0.1", ""},
-		"high buckets":   {func(m *memory) { m.drop(`le="0.1"`) }, "rate 10, errors 0.1, mean 0.05, p95 <0.5", ""},
+		"low buckets":    {func(m *memory) { m.drop(`le="0.4"`) }, "rate 10, errors 0.1, mean 0.05, p95 >0.2", ""},
+		"high buckets":   {func(m *memory) { m.drop(`le="0.2"`) }, "rate 10, errors 0.1, mean 0.05, p95 <0.4", ""},
 		"not a number":   {func(m *memory) { m.add(`http_requests_total{`+ofWeb+`}`, 0, hour, steady(math.Inf(1))) }, usual, ""},
 		"a failed query": {func(m *memory) { m.err = errors.New("timeout") }, "none", "the metrics of requests could not be read: timeout"},
 		"a missing node": {func(m *memory) {
@@ -208,12 +215,52 @@ func TestUnknownFiguresAreExplained(t *testing.T) {
 			m.serve(ofWeb, clientGolang())
 			test.change(m)
 			result := m.result(hour, deployment("web"))
+			if result.TrafficFailed != (m.err != nil) {
+				t.Errorf("TrafficFailed is %v", result.TrafficFailed)
+			}
 			w := result.Workloads[0]
 			text := strings.Join(slices.Concat(w.TrafficNotes, result.TrafficWarnings), " ")
 			if got := figuresOf(w.Traffic); got != test.figures || !strings.HasPrefix(text, test.text) || (text == "") != (test.text == "") {
 				t.Errorf("got %q and %q, want %q and %q", got, text, test.figures, test.text)
 			}
 		})
+	}
+}
+
+func TestRateOfNewWorkload(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t}
+	m.add(`http_requests_total{code="200", `+ofWeb+`}`, hour-110, hour, steady(1))
+	if got := figuresOf(m.result(hour, deployment("web"), deployment("db")).Workloads[0].Traffic); !strings.HasPrefix(got, "rate 1,") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestSlowScrapes(t *testing.T) {
+	t.Parallel()
+	for _, seconds := range []int64{120, 180, 300} {
+		t.Run(fmt.Sprint(seconds), func(t *testing.T) { testScrapesEvery(t, seconds) })
+	}
+}
+
+func testScrapesEvery(t *testing.T, seconds int64) {
+	const end = 2 * hour
+	m := &memory{t: t}
+	m.serve(ofWeb, clientGolang())
+	m.add(`http_requests_total{code="500", namespace="shop", pod="web-bbbbbbbb-zzzzz"}`, hour+interval, end, steady(10))
+	for i := range m.series {
+		m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%seconds != 0 })
+	}
+	w := m.wantUsual()
+	if got := w.TrafficCharts[0].Window; got != slowWindow {
+		t.Errorf("the window of the charts is %d s", got)
+	}
+	w.Revisions = []apiv1.Revision{
+		{Name: "5d8f7c6b9", First: epoch, Last: epoch + hour},
+		{Name: "bbbbbbbb", First: epoch + hour, Last: epoch + end, Current: true, Previous: "5d8f7c6b9"},
+	}
+	if got := m.result(end, w).Workloads[0]; !got.Regressed {
+		t.Error(got.Verdict)
 	}
 }
 

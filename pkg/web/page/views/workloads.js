@@ -66,8 +66,7 @@ export class WorkloadQuery {
     // The user may have changed the option meanwhile, which has started another query.
     if (parameters.lowerLimits !== this.parameters.lowerLimits) return null;
     this.fetchedAt = now();
-    const hasFailed = response.trafficWarnings?.some(text => text.includes('could not be read'));
-    this.retry.after(hasFailed ? { complete: false } : response.coverage);
+    this.retry.after(response.trafficFailed ? { complete: false } : response.coverage);
     return response;
   }
 

@@ -1,0 +1,62 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// A presence has the part of a period from the first to the last series of each owner; see [feed.ownerLabel].
+type presence map[string]period.Period
+
+// presenceIn returns that of a workload, or of all if w is nil.
+func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) presence {
+	const precision = 30 // seconds
+	parts := max(1, min(lengthOf(p), sampleLength)/precision)
+	firstStep := p.To - (parts-1)*(lengthOf(p)/parts)
+	text := aggregation("group", []string{f.ownerLabel()}, f.selector(w, f.endpoints).of(f.requests()))
+	found := presence{}
+	r.withoutLacks(func() {
+		for _, series := range r.query(ctx, text, p, int(parts)) {
+			seen := period.Period{From: series.Floats[0].T / 1000, To: series.Floats[len(series.Floats)-1].T / 1000}
+			if seen.From == firstStep {
+				seen.From = p.From
+			}
+			found[series.Metric.Get(f.ownerLabel())] = seen
+		}
+	})
+	return found
+}
+
+// trim returns the period without the time before the first series of some owners, as just after their creation.
+func (s presence) trim(p period.Period, isSelected func(owner string) bool) period.Period {
+	first := p.To
+	for owner, seen := range s {
+		if isSelected(owner) {
+			first = min(first, seen.From)
+		}
+	}
+	if first < p.To {
+		p.From = first
+	}
+	return p
+}
+
+// slowOwners returns those that are present throughout a period, but are scraped too rarely for a rate over minWindow.
+func (r *reader) slowOwners(ctx context.Context, f feed, w *apiv1.Workload, p period.Period, present presence) (owners []string) {
+	if lengthOf(p) >= slowWindow {
+		return nil
+	}
+	scrapes := aggregation("max", []string{f.ownerLabel()}, f.selector(w, f.endpoints).over("count_over_time", f.requests(), lengthOf(p)))
+	text := fmt.Sprintf("%s <= %d", scrapes, 2*lengthOf(p)/minWindow)
+	r.withoutLacks(func() {
+		for _, series := range r.query(ctx, text, p, 1) {
+			if owner := series.Metric.Get(f.ownerLabel()); present[owner] == p {
+				owners = append(owners, owner)
+			}
+		}
+	})
+	return owners
+}

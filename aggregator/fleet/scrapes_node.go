@@ -20,6 +20,10 @@ const catchUpWithin = 3
 // scrape may have been due in it counts as never scraped.
 const restartWithin = 20
 
+// installWithin is how long after a node's first data the aggregators of a new installation may start, in seconds.
+// No scrape is due before that. This also excuses a node that joins at the end of an outage of all aggregators.
+const installWithin = 90
+
 // The reasons for absent targets, unless a record or a marker has one.
 const (
 	whyNoAgent    = "no agent was scraping the node"
@@ -276,7 +280,11 @@ func (n *nodeScrapes) unrecorded(presumed period.Set) period.Set {
 	if len(recorded) == 0 {
 		return nil
 	}
-	presumed = presumed.Within(period.Period{From: recorded[0].From, To: eval.Forever}).Subtract(n.Complete)
+	since := recorded[0].From
+	if first := n.Complete.Within(period.Period{From: since, To: since + installWithin}); len(first) > 0 {
+		since = first[0].From
+	}
+	presumed = presumed.Within(period.Period{From: since, To: eval.Forever}).Subtract(n.Complete)
 	if n.operation.Optional {
 		return presumed.Subtract(n.wasOff())
 	}

@@ -264,6 +264,15 @@ func TestTimeWithoutScrapingIsReported(t *testing.T) {
 			c.wantResponse(warning, "too old to scrape", "/api/v1/targets")
 		})
 	})
+	t.Run("but not that of an installation", func(t *testing.T) {
+		withScraping(t, func(c *churn) {
+			c.advance(400)
+			c.wantAbsent("/api/v1/query?query=max_over_time(http_requests_total[1h])", "no agent was scraping", `"result":[]`)
+		}, func(c *churn) {
+			c.deploy("node-1", "shop", "a")
+			time.Sleep(time.Minute)
+		})
+	})
 	t.Run("no aggregator", func(t *testing.T) {
 		withScraping(t, func(c *churn) {
 			c.deploy("node-1", "shop", "a")

@@ -142,3 +142,13 @@ func TestTotalsDuringARollout(t *testing.T) {
 		t.Errorf("got %+v, want 700m, of which 500m are unused", got)
 	}
 }
+
+func TestNoteOnInjectedContainer(t *testing.T) {
+	for name, want := range map[string]string{"app": "", "istio-proxy": "If a webhook injects the container istio-proxy"} {
+		c := apiv1.WorkloadContainer{Name: name}
+		c.Recommended.Requests.CPU = 10
+		w := apiv1.Workload{Kind: "Deployment", WorkloadPods: apiv1.WorkloadPods{Containers: []apiv1.WorkloadContainer{c}}}
+		addPatch(&w)
+		wantNote(t, w.Notes, want)
+	}
+}

@@ -12,10 +12,13 @@ import (
 // An autoscaler implements [Objects]. By default, it targets 80 % of the CPU request of the StatefulSet shop/a.
 type autoscaler struct {
 	namespace, kind, resource, container, targetType string
-	deleted                                          bool
+	deleted, unwatched                               bool
 }
 
 func (a autoscaler) Current(_ context.Context, _ state.Filter, visit func(state.Log)) ([]coverage.Absence, error) {
+	if a.unwatched {
+		return []coverage.Absence{{From: t0, To: t0 + 1}}, nil
+	}
 	samples := []state.Sample{
 		{Metric: "kube_horizontalpodautoscaler_info", Labels: state.Labels{{"scaletargetref_kind", cmp.Or(a.kind, "StatefulSet")}, {"scaletargetref_name", "a"}}},
 		{Metric: "kube_horizontalpodautoscaler_spec_target_metric", Value: 80, Labels: state.Labels{
@@ -56,6 +59,7 @@ func TestNoteOnAutoscalers(t *testing.T) {
 		"an absolute target":          {330, autoscaler{targetType: "average"}, ""},
 		"another kind":                {330, autoscaler{kind: "Deployment"}, ""},
 		"another namespace":           {330, autoscaler{namespace: "data"}, ""},
+		"unwatched":                   {330, autoscaler{unwatched: true}, "Autoscalers are not watched now"},
 		"deleted":                     {330, autoscaler{deleted: true}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +67,10 @@ func TestNoteOnAutoscalers(t *testing.T) {
 			f.start(t0, "a-0", "StatefulSet/a", sized(tt.request, tt.request, 0), others).uses(t, "app", t0, 61, 100)
 			s := f.source()
 			s.Objects = tt.autoscaler
-			result, err := s.Select(t.Context(), twoHours)
+			q := twoHours
+			q.Namespace = "shop"
+			q.Workload = state.Owner{Kind: state.KindStatefulSet, Name: "a"}
+			result, err := s.Select(t.Context(), q)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -30,11 +30,19 @@ type patchContainer struct {
 	} `json:"resources"`
 }
 
+// injected lists the containers that common webhooks add. A pod's template lacks them, so the API server rejects their patch.
+var injected = []string{"istio-proxy", "linkerd-proxy", "vault-agent", "daprd"}
+
 // addPatch sets [apiv1.Workload.Patch] or [apiv1.Workload.PodSpec], if there is a recommendation.
 func addPatch(w *apiv1.Workload) {
 	pod := patchObject{podSpecOf(w.Containers)}
 	if len(pod.Spec.Containers)+len(pod.Spec.InitContainers) == 0 {
 		return
+	}
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		if slices.Contains(injected, c.Name) {
+			w.Notes = append(w.Notes, fmt.Sprintf("If a webhook injects the container %s, remove it from the patch, and set its resources through that webhook.", c.Name))
+		}
 	}
 	owner := patchObject{patchSpec{Template: &pod}}
 	switch w.Kind {

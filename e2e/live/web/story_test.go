@@ -38,6 +38,7 @@ func TestStory_Slow(t *testing.T) {
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
 		{"which endpoint fails", testEndpoint},
+		{"units of traffic in Query", testTrafficUnits},
 		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},

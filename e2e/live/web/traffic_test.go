@@ -1,7 +1,15 @@
 package web
 
+import (
+	"github.com/chromedp/chromedp/kb"
+)
+
+const (
+	errorChart   = "#traffic .querychart:nth-child(2)"
+	latencyChart = "#traffic .querychart:nth-child(3)"
+)
+
 func testEndpoint(b *tab, s *story) {
-	const errorChart, latencyChart = "#traffic .querychart:nth-child(2)", "#traffic .querychart:nth-child(3)"
 	rollout := s.incident("rollout")
 	u := visit(b, s.page)
 	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", "since")
@@ -26,4 +34,30 @@ func testEndpoint(b *tab, s *story) {
 	b.shows("#served tbody tr", rollout.Workload.Name, "/s", "%")
 	visit(b, s.page+s.incident("leak").workloadPath())
 	b.shows("#traffic", "To see requests, errors and latency")
+}
+
+func testTrafficUnits(b *tab, s *story) {
+	const title = ".result .chart h2"
+	path := s.incident("rollout").workloadPath()
+	u := visit(b, s.page+path)
+	u.follow(errorChart+" .soft a", "Open in Query")
+	b.shows(title, "Result (%)")
+	u.click("#add", "")
+	u.navigate(func() { b.write("42" + kb.Enter) })
+	b.shows(".result", "Result of A (%)", "B 42.0")
+
+	// With a factor, as for a histogram of milliseconds, the query implies no unit.
+	u = visit(b, s.replacing(`"histogram_quantile(`, `"0.001 * histogram_quantile(`)+path)
+	defer b.open("about:blank")
+	u.follow(latencyChart+" .soft a", "Open in Query")
+	await(b, firstQuery+`.startsWith("0.001")`, true)
+	b.shows(title, "Result (ms)")
+
+	// A split keeps the unit, and an edit drops it.
+	u = visit(b, s.queryURL("q", "avg(up)", "unit", "share"))
+	u.click(".rewrites button", "Split")
+	u.follow(".rewrites button", "job")
+	b.shows(title, "Result (%)")
+	u.navigate(func() { u.enter("#query textarea", kb.End+" * 100"+kb.Enter) })
+	await(b, text(title), "Result")
 }

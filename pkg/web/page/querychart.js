@@ -18,6 +18,7 @@ const colored = 6;
 /**
  * @typedef {object} ChartQuery
  * @property {string} query
+ * @property {import('./queryunit.js').Quantity} [quantity] Sets the unit in the view Query.
  * @property {number} [threshold]
  * @property {(labels: Labels) => boolean} [keep] Selects among the series of the result.
  * @property {boolean} [isQuiet] Leaves the warnings to the caller.
@@ -62,6 +63,7 @@ export class QueryChart {
   /** @param {ChartQuery} chartQuery */
   async update({
     query,
+    quantity,
     threshold,
     keep = () => true,
     isQuiet,
@@ -108,7 +110,8 @@ export class QueryChart {
     };
     this.mark(this.marks);
     const grey = others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `;
-    const link = h('a', { href: write({ path: ['query'], time, options: { q: query } }) }, 'Open in Query');
+    const href = write({ path: ['query'], time, options: { q: query, unit: quantity } });
+    const link = h('a', { href }, 'Open in Query');
     replace(
       this.notes,
       !isQuiet && warnings.map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),

@@ -58,7 +58,7 @@ export function rowsOf(runs) {
     const label = [run.letter, [...own].join(', ')].filter(Boolean).join(': ') || 'value';
     return {
       run,
-      unit: unitOf(run.tree),
+      unit: run.unit ?? unitOf(run.tree),
       name: [run.letter, selectorOf(metric, differs)].filter(Boolean).join(': '),
       label: run.shift ? `${label} (${run.shift.name})` : label,
       samples: values,

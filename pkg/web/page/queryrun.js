@@ -40,6 +40,8 @@ function seriesOf(data) {
 export class QueryRun {
   /** @type {import('./queryunit.js').Expr | undefined} */
   tree;
+  /** @type {Unit | undefined} Overrides the unit that the tree implies. */
+  unit;
   /** @type {Series[]} with the times of the page's range, even for an earlier period */
   series = [];
   /** @type {string[]} */

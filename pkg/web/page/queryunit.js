@@ -88,6 +88,12 @@ export const metricsOf = node => [...new Set(selectorsOf(node).flatMap(({ name }
 /** @param {Expr | undefined} node */
 export const unitOf = node => units[quantityOf(node)];
 
+/**
+ * @param {string} [quantity] as in a URL
+ * @returns {Unit | undefined} nothing for an unknown quantity
+ */
+export const unitNamed = quantity => (quantity ? new Map(Object.entries(units)).get(quantity) : undefined);
+
 /** @param {string} metric */
 const quantityOfMetric = metric => conventions.find(([pattern]) => pattern.test(metric))?.[1] ?? '';
 

@@ -6,12 +6,12 @@ import { QueryChart } from './querychart.js';
 import { here, keepOption, write } from './state.js';
 import { duration, finePercent, plain, seconds } from './units.js';
 
-/** @type {Record<string, {title: string, unit: Unit}>} */
+/** @type {Record<string, {title: string, unit: Unit, quantity?: import('./queryunit.js').Quantity}>} */
 const figures = {
   rate: { title: 'Requests a second', unit: plain },
-  errors: { title: 'Errors', unit: finePercent },
-  p95: { title: 'Latency, p95', unit: seconds },
-  mean: { title: 'Latency, mean', unit: seconds },
+  errors: { title: 'Errors', unit: finePercent, quantity: 'share' },
+  p95: { title: 'Latency, p95', unit: seconds, quantity: 'seconds' },
+  mean: { title: 'Latency, mean', unit: seconds, quantity: 'seconds' },
 };
 
 /**
@@ -108,7 +108,9 @@ export class TrafficCharts {
       const caption = [h('code', {}, metric), ` over ${duration(window)}. `, !split && `It has no ${this.by}. `];
       const emptyText = figure === 'errors' && by === 'status' ? 'No errors were counted' : undefined;
       const unnamed = by ? 'none' : 'all';
-      return this.chartOf(figure).update({ query, caption, emptyText, unnamed, colors: this.colors, isQuiet: true });
+      const { quantity } = figures[figure];
+      const chart = this.chartOf(figure);
+      return chart.update({ query, quantity, caption, emptyText, unnamed, colors: this.colors, isQuiet: true });
     });
     await Promise.all(updates);
     const warnings = new Set(wholes.flatMap(({ figure }) => this.charts.get(figure)?.warnings ?? []));

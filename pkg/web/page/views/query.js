@@ -6,7 +6,7 @@ import { newestSlot, stepsOf } from '../history.js';
 import { QueryField } from '../queryfield.js';
 import { QueryResult } from '../queryresult.js';
 import { peakInterval, QueryRun } from '../queryrun.js';
-import { selectorsOf } from '../queryunit.js';
+import { selectorsOf, unitNamed } from '../queryunit.js';
 import { day, here, write } from '../state.js';
 import { beginning } from '../status.js';
 import { Timeline } from '../timeline.js';
@@ -82,6 +82,10 @@ export class QueryView {
     const shift = shifts.get(options.compare ?? '');
     this.runs = queries.map((query, i) => new QueryRun(page, query, queries.length > 1 ? letters[i] : ''));
     this.earlier = shift ? this.runs.map(({ query, letter }) => new QueryRun(page, query, letter, shift)) : [];
+    // The option unit applies to the first expression.
+    for (const run of [this.runs[0], this.earlier[0]]) {
+      if (run) run.unit = unitNamed(options.unit);
+    }
     for (const query of queries.length ? queries : ['']) this.addField(query);
     const title = h('h1', {}, 'Query', h('small', {}, 'PromQL'));
     this.element = h('div', {}, title, this.form, this.tools(), this.notes, this.result.element, this.examples());
@@ -160,7 +164,11 @@ export class QueryView {
     const state = here();
     const queries = this.fields.map(({ input }) => input.value.trim()).filter(Boolean);
     const byKey = Object.fromEntries(keys.map((key, i) => [key, queries[i]]));
-    const hash = write({ ...state, options: { ...state.options, ...byKey, ...changes } });
+    // An edit may change the unit, whereas a split does not.
+    const splitsFirst = origin.isSplit && origin.index === 0;
+    const keepsUnit = splitsFirst || queries[0] === this.runs[0]?.query;
+    const unit = keepsUnit ? state.options.unit : undefined;
+    const hash = write({ ...state, options: { ...state.options, ...byKey, unit, ...changes } });
     if (hash === write(state)) this.page.again();
     else location.hash = hash;
   }

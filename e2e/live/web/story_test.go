@@ -39,6 +39,7 @@ func TestStory_Slow(t *testing.T) {
 		{"did the rollout make it worse", testRollout},
 		{"which endpoint fails", testEndpoint},
 		{"units of traffic in Query", testTrafficUnits},
+		{"one verdict on a rollout", testVerdictOnce},
 		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},

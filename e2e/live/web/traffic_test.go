@@ -1,6 +1,8 @@
 package web
 
 import (
+	"strings"
+
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -14,7 +16,7 @@ func testEndpoint(b *tab, s *story) {
 	u := visit(b, s.page)
 	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", "since")
 	u.follow("#problems li[data-type=bad_rollout] a", rollout.Workload.Name)
-	b.shows("#verdict", "The rollout raised errors and latency", "CPU per request")
+	b.shows("#problems", "The rollout raised errors and latency", "CPU per request")
 	b.shows("#served", "Errors", "%", "Latency p95")
 	b.shows(errorChart, "Errors (%)", "http_requests_total")
 	await(b, `document.querySelectorAll("#traffic .marks a[data-type=rollout]").length`, 3)
@@ -60,4 +62,23 @@ func testTrafficUnits(b *tab, s *story) {
 	b.shows(title, "Result (%)")
 	u.navigate(func() { u.enter("#query textarea", kb.End+" * 100"+kb.Enter) })
 	await(b, text(title), "Result")
+}
+
+func testVerdictOnce(b *tab, s *story) {
+	defer b.open("about:blank")
+	for _, test := range []struct{ name, server, shownIn string }{
+		{"with a problem", s.page, "#problems"},
+		{"with other figures in the problem", s.replacing(` ms."`, `1 ms."`), "#problems"},
+		{"without a problem", s.replacing(`"problems":[`, `"problems":[],"ignored":[`), "#verdict"},
+	} {
+		visit(b, test.server+s.incident("rollout").workloadPath()+"?range=24h")
+		b.shows("#verdict", "Compared with the previous revision")
+		view := eval[string](b, text("main"))
+		for _, phrase := range []string{"The rollout raised", "The error ratio went"} {
+			b.shows(test.shownIn, phrase)
+			if got := strings.Count(view, phrase); got != 1 {
+				b.t.Errorf("%s, the view shows %q %d times, want once", test.name, phrase, got)
+			}
+		}
+	}
 }

@@ -63,6 +63,8 @@ export class Problems {
   failure = '';
   /** @type {Schemas['Problems'] | undefined} */
   response;
+  /** @type {Problem[]} those of the response that concern the time range */
+  listed = [];
   element = h('section', { id: 'problems', 'aria-label': 'Current problems', hidden: true });
 
   /**
@@ -106,6 +108,7 @@ export class Problems {
     const { end = Infinity } = this.page.state.time;
     const isPast = end < now() - recent;
     const listed = response?.problems.filter(({ since = Infinity }) => !isPast || since <= end) ?? [];
+    this.listed = listed;
     // Without a problem, the list of an object is worth a line only if some checks could not be made.
     const isOfObject = Object.keys(this.object).length > 0;
     const isOptional = isPast ? !response?.noPods : isOfObject && !response?.unchecked;
@@ -115,6 +118,23 @@ export class Problems {
       response && (isPast && !response.noPods ? this.lasting(listed) : this.current(response)),
       failure && h('p', { class: 'bad' }, `The query for problems failed: ${failure}`),
     );
+  }
+
+  /**
+   * @param {string} verdict that of the selected workload in the time range
+   * @returns {string} the verdict without the first sentences, if the list shows those as a problem
+   */
+  withoutShown(verdict) {
+    const { end = Infinity } = this.page.state.time;
+    const shown = this.listed.slice(0, this.some);
+    // The verdict of a time range that ends before the problem began is on another rollout.
+    const problem = shown.find(({ type, since = 0 }) => type === 'bad_rollout' && since <= end);
+    if (!problem) return verdict;
+    const repeated = problem.detail.split('. ');
+    const sentences = verdict.split('. ');
+    // Only the conclusions are compared, because the figures after them are computed at different times.
+    if (sentences[0] !== repeated[0]) return verdict;
+    return sentences.slice(repeated.length).join('. ');
   }
 
   /** @param {Problem[]} problems those that began before the end of a past time range */

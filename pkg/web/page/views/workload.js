@@ -33,6 +33,8 @@ export class WorkloadView {
     this.traffic = new TrafficCharts(page);
     this.revisions = new Revisions();
     this.verdict = h('p', { id: 'verdict' });
+    this.rollout = h('span');
+    this.rolloutVerdict = '';
     this.advice = h('section', { id: 'recommendation' });
     this.body = h('div', {}, this.traffic.element, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
       this.breakdown.table);
@@ -42,13 +44,20 @@ export class WorkloadView {
 
   async update(report) {
     const charted = this.updateWorkload(report).then(() => this.traffic.update());
-    const results = await Promise.allSettled([charted, this.updatePods(report), this.timeline.update(report), this.problems.update(report)]);
+    const listed = this.problems.update(report).then(() => this.showRollout());
+    const results = await Promise.allSettled([charted, this.updatePods(report), this.timeline.update(report), listed]);
     await this.alerts.update(); // It needs the pods and the volumes.
     this.traffic.mark(this.timeline.marks);
     this.breakdown.mark(this.timeline.marks);
     this.collected.mark(this.timeline.marks);
     const failed = results.find(({ status }) => status === 'rejected');
     if (failed && !(this.body.hidden && failed.reason.status === 404)) throw failed.reason;
+  }
+
+  /** Shows the part of the verdict on the last rollout that the list of problems lacks. */
+  showRollout() {
+    const text = this.problems.withoutShown(this.rolloutVerdict);
+    replace(this.rollout, text && `${text} `);
   }
 
   // has reports whether an object is the workload, or one of its pods or claims.
@@ -78,7 +87,9 @@ export class WorkloadView {
     this.revisions.show(workload);
     this.traffic.describe(workload, response.trafficWarnings);
     const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range` : `The workload has ${count(pods, 'pod')}`;
-    replace(this.verdict, workload.verdict && `${workload.verdict} `, size,
+    this.rolloutVerdict = workload.verdict ?? '';
+    this.showRollout();
+    replace(this.verdict, this.rollout, size,
       podsEnded ? `, and ${count(podsEnded, 'other has', 'others have')} ended. ` : '. ',
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',

@@ -40,6 +40,7 @@ func TestStory_Slow(t *testing.T) {
 		{"which endpoint fails", testEndpoint},
 		{"units of traffic in Query", testTrafficUnits},
 		{"one verdict on a rollout", testVerdictOnce},
+		{"figures stay with their units", testUnbrokenFigures},
 		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},

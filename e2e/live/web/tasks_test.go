@@ -172,7 +172,7 @@ func testRollout(b *tab, s *story) {
 	u.find("#found [aria-selected=true]", rollout.Workload.Kind)
 	u.navigate(func() { b.write(kb.Enter) })
 	u.follow("#verdict a", "Show the last 24 hours")
-	if verdict := eval[string](b, text("#verdict")); !regexp.MustCompile(`uses \d+ % more CPU and about the same memory`).MatchString(verdict) {
+	if verdict := eval[string](b, text("#verdict")); !regexp.MustCompile(`uses \d+\x{a0}% more CPU and about the same memory`).MatchString(verdict) {
 		b.t.Errorf("the verdict is %q, want more CPU", verdict)
 	}
 	if images := revisions(b, "Image"); !strings.Contains(images[0], "v1.41.0") || !strings.Contains(images[1], "v1.42.0") {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/chromedp/chromedp/kb"
@@ -81,4 +82,19 @@ func testVerdictOnce(b *tab, s *story) {
 			}
 		}
 	}
+}
+
+func testUnbrokenFigures(b *tab, s *story) {
+	visit(b, s.page+s.incident("rollout").workloadPath()+"?range=24h")
+	breakable := regexp.MustCompile(`\d (%|m?s\b)`)
+	for _, selector := range []string{"#verdict span", "#problems li[data-type=bad_rollout]", "#served"} {
+		b.shows(selector, "\u00a0%")
+		if got := eval[string](b, text(selector)); breakable.MatchString(got) {
+			b.t.Errorf("a line of %s may break before a unit: %q", selector, got)
+		}
+	}
+
+	const legend = `document.querySelector("` + latencyChart + ` .legend")`
+	eval[any](b, legend+`.style.width = "1px"`)
+	await(b, legend+`.querySelector("b").getClientRects().length`, 1)
 }

@@ -1,6 +1,12 @@
 // @ts-check
 // The figures of a workload's requests, written as in the API's verdict and in the plugin.
 
+/**
+ * @param {string} text
+ * @returns {string} the text with a no-break space between each figure and its unit
+ */
+export const unbroken = text => text.replace(/(\d) (%|m?s\b)/g, '$1\u00a0$2');
+
 /** @param {number} rate */
 export const perSecond = rate => rate.toFixed(rate < 1 ? 3 : 1);
 
@@ -8,16 +14,16 @@ export const perSecond = rate => rate.toFixed(rate < 1 ? 3 : 1);
 export function errorRatio({ errorRatio: share }) {
   if (share === undefined) return '–';
   const percent = 100 * share;
-  if (percent === 0) return '0 %';
-  if (percent < 0.01) return '<0.01 %';
-  return `${percent.toFixed(percent < 1 ? 2 : 1)} %`;
+  if (percent === 0) return unbroken('0 %');
+  if (percent < 0.01) return unbroken('<0.01 %');
+  return unbroken(`${percent.toFixed(percent < 1 ? 2 : 1)} %`);
 }
 
 /** @param {number} [seconds] */
 export function requestTime(seconds) {
   if (seconds === undefined) return '–';
-  if (seconds < 1) return `${(1000 * seconds).toFixed(seconds < 0.01 ? 2 : 0)} ms`;
-  return `${seconds.toFixed(2)} s`;
+  if (seconds < 1) return unbroken(`${(1000 * seconds).toFixed(seconds < 0.01 ? 2 : 0)} ms`);
+  return unbroken(`${seconds.toFixed(2)} s`);
 }
 
 /** @param {Traffic} traffic */

@@ -4,6 +4,7 @@ import { node as agent, now, ownFailure } from './api.js';
 import { noProblems } from './coverage.js';
 import { h, replace, sentence } from './dom.js';
 import { fullName, pathOf, workloadPath } from './events.js';
+import { unbroken } from './figures.js';
 import { estimate } from './growth.js';
 import { write } from './state.js';
 import { failedPart } from './status.js';
@@ -211,7 +212,7 @@ export class Problems {
       'div',
       {},
       subject.length > 0 && [subject, ': '],
-      detail,
+      type === 'bad_rollout' ? unbroken(detail) : detail,
       fullAt ? ` That is at about ${estimate(fullAt)}.` : '',
       alerts.map(name => [' ', this.firing(name, problem.namespace)]),
       message && h('span', { class: 'message' }, message),

@@ -4,6 +4,7 @@ import { AlertHistory } from '../alerthistory.js';
 import { Breakdown } from '../breakdown.js';
 import { ofPods } from '../collected.js';
 import { h, replace } from '../dom.js';
+import { unbroken } from '../figures.js';
 import { Problems } from '../problems.js';
 import { objectOf } from '../promql.js';
 import { adviceLink, adviceRange } from '../retention.js';
@@ -57,7 +58,7 @@ export class WorkloadView {
   /** Shows the part of the verdict on the last rollout that the list of problems lacks. */
   showRollout() {
     const text = this.problems.withoutShown(this.rolloutVerdict);
-    replace(this.rollout, text && `${text} `);
+    replace(this.rollout, text && `${unbroken(text)} `);
   }
 
   // has reports whether an object is the workload, or one of its pods or claims.

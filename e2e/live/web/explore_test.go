@@ -158,6 +158,10 @@ func testWarningTimes(b *tab, s *story) {
 	const warning = `"warnings":["lost at 2026-03-04T05:06:07Z"],"status":`
 	visit(b, s.replacing(`"status":`, warning)+"/#/query?q=1&tz=Asia/Tokyo")
 	b.shows(".notes", "Lost at Mar 4, 14:06:07.")
+
+	const unchecked = `"unchecked":[{"types":["oom_kill"],"why":"lost at 2026-03-04T05:06:07Z"}],"problems":`
+	visit(b, s.replacing(`"unchecked":`, `"ignored":`, `"problems":`, unchecked)+"/#/?tz=Asia/Tokyo")
+	b.shows("#problems", "Not checked: OOM kill. Lost at Mar 4, 14:06:07.")
 	b.open("about:blank")
 }
 

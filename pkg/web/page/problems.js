@@ -8,7 +8,7 @@ import { unbroken } from './figures.js';
 import { estimate } from './growth.js';
 import { write } from './state.js';
 import { failedPart } from './status.js';
-import { count, moment } from './units.js';
+import { count, inPageZone, moment } from './units.js';
 
 /** @type {Record<string, string>} */
 const labels = {
@@ -159,7 +159,7 @@ export class Problems {
       content,
       unlisted > 0 && problems.length <= this.some && soft(`Not shown: ${count(unlisted, 'lesser problem')}.`),
       alerting && !Object.keys(this.object).length && this.alerts(alerting),
-      unchecked.map(({ types, why }) => soft(`Not checked: ${types.map(label).join(', ')}. ${sentence(why)}`)),
+      unchecked.map(notChecked),
     ];
   }
 
@@ -252,6 +252,10 @@ export class Problems {
 
 /** @param {Child} content */
 const soft = content => h('p', { class: 'soft' }, content);
+
+/** @param {{types: string[], why: string}} unchecked */
+const notChecked = ({ types, why }) =>
+  soft(`Not checked: ${types.map(label).join(', ')}. ${sentence(inPageZone(why))}`);
 
 /** @param {string} [namespace] */
 export const noPodsIn = namespace =>

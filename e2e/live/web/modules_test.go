@@ -1,0 +1,73 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+)
+
+// importModule makes the exports of one of the page's modules global, for cases that the demo lacks.
+func (b *tab) importModule(file string) {
+	b.t.Helper()
+	eval[int](b, fmt.Sprintf(`import(new URL(%q, document.querySelector("script").src)).then(exports => {
+		Object.assign(window, exports);
+		window.imported = %[1]q;
+	}); 0`, file))
+	await(b, `window.imported ?? ""`, file)
+}
+
+func testReplacedPeaks(b *tab, s *story) {
+	visit(b, s.queryURL())
+	b.importModule("peaks.js")
+	// The other pods fill the stack up to 100 in each step. The pod peaks in the second step.
+	for _, test := range []struct {
+		name, means string
+		peak        int
+		wantTops    []int
+	}{
+		{"replaces another", "NaN, 50, 100", 100, nil},
+		{"replaces another in the last step", "NaN, 50", 100, nil},
+		{"is replaced", "100, 50, NaN", 100, nil},
+		{"runs within one step", "NaN, 20, NaN", 100, nil},
+		{"spikes in its first step", "NaN, 50, 50", 300, []int{300}},
+		{"spikes beside others", "50, 50, 50", 300, []int{350}},
+	} {
+		tops := eval[[]int](b, fmt.Sprintf(`{
+			const pod = {means: Float64Array.of(%s), peak: %d, peakAt: 7200};
+			const stack = pod.means.map(() => 100);
+			peaksOf([pod], stack, {first: 0, step: 7200}).map(peak => peak.top);
+		}`, test.means, test.peak))
+		if !slices.Equal(tops, test.wantTops) {
+			b.t.Errorf("a pod that %s has peaks up to %v, want %v", test.name, tops, test.wantTops)
+		}
+	}
+}
+
+func testSuggestedSums(b *tab, s *story) {
+	const containerCPU = "container_cpu_usage_seconds_total"
+	const nodeCPU = "node_cpu_seconds_total"
+	u := visit(b, s.queryURL("q", containerCPU+`{namespace="shop"}`))
+	u.follow(".rewrites button", "Show the rate")
+	await(b, firstQuery, `sum(rate(`+containerCPU+`{namespace="shop", container!=""}[5m]))`)
+
+	// A split would add the idle time to the other modes.
+	visit(b, s.queryURL("q", `rate(`+nodeCPU+`[5m])`))
+	await(b, text(".rewrites"), "")
+	visit(b, s.queryURL("q", `rate(`+nodeCPU+`{mode="user"}[5m])`))
+	b.shows(".rewrites", "Split")
+
+	b.importModule("metricquery.js")
+	for _, test := range []struct{ metric, matchers, want string }{
+		{containerCPU, ``, `container!=""`},
+		{containerCPU, `container!="POD"`, `container!=""`},
+		{containerCPU, `container=""`, ``},
+		{containerCPU, `image!=""`, ``},
+		{"container_network_receive_bytes_total", ``, ``},
+		{nodeCPU, `node="node-1"`, `mode!="idle"`},
+		{nodeCPU, `mode="idle"`, ``},
+	} {
+		got := eval[string](b, fmt.Sprintf(`withoutRepeats(%q, %q)`, test.metric, test.matchers))
+		if got != test.want {
+			b.t.Errorf("a sum of %s{%s} gets the matcher %q, want %q", test.metric, test.matchers, got, test.want)
+		}
+	}
+}

@@ -61,25 +61,13 @@ func testTargets(b *tab, s *story) {
 	b.open("about:blank")
 }
 
-// shrinkPast halves earlier scrapes and leaves them one of eight buckets, because no metric of the demo grows.
-const shrinkPast = `{
-	const send = window.fetch;
-	window.fetch = (address, options) => {
-		const url = new URL(address, location.href);
-		const query = url.searchParams.get("query");
-		const isPast = url.searchParams.get("time") < Date.now() / 1000 - 600;
-		if (query) url.searchParams.set("query", isPast ? query.replace("({job", '({le=~"|.Inf", job') : query.replace(/offset \d+s\)/g, "$& / 2"));
-		return send(url, options);
-	};
-}; 0`
-
 func testSeriesUsage(b *tab, s *story) {
 	u := visit(b, s.page+"/#/targets")
 	u.find("#coverage", "5 of 6 targets up")
 	u.follow("#grown nav a", "15m")
 	b.shows("#usage", "shop", "of 45,000", "node-", "Its fullest node", "without 1 target that is not up")
 	b.shows("#grown", "No growth was found")
-	eval[int](b, shrinkPast)
+	b.rewriteQueries(shrinkPast)
 	u.follow("#usage a", "shop")
 	b.shows("#grown tbody tr", "http_request_duration_seconds_bucket", "shop/")
 	await(b, `(([, then, now]) => now.innerText / then.innerText)(document.querySelector("#grown tbody tr").cells)`, 8.0)
@@ -95,7 +83,7 @@ func testSeriesUsage(b *tab, s *story) {
 	await(b, `document.querySelectorAll("#usage tbody tr").length`, 1)
 	b.shows("#usage", "shop", "of 45,000")
 	await(b, `/node-|fullest/.test(`+text("#usage")+`)`, false)
-	eval[int](b, shrinkPast)
+	b.rewriteQueries(shrinkPast)
 	u.follow("#usage a", "shop")
 	b.shows("#grown tbody tr", "shop/")
 }

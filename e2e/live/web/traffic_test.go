@@ -98,3 +98,19 @@ func testUnbrokenFigures(b *tab, s *story) {
 	eval[any](b, legend+`.style.width = "1px"`)
 	await(b, legend+`.querySelector("b").getClientRects().length`, 1)
 }
+
+func testEndedSeries(b *tab, s *story) {
+	rollout := s.incident("rollout")
+	visit(b, s.page+rollout.workloadPath()+"?range=24h&by=revision")
+	entries := eval[[]string](b, `[...document.querySelector("#traffic .legend").children].map(e => e.textContent)`)
+	if len(entries) != 2 {
+		b.t.Fatalf("the legend has %q, want two revisions", entries)
+	}
+	for _, entry := range entries {
+		revision, value, _ := strings.Cut(entry, " ")
+		isCurrent := strings.Contains(rollout.Pod, revision)
+		if hasValue := value != "–"; hasValue != isCurrent {
+			b.t.Errorf("the legend has %q, want a value only for the revision of %s", entry, rollout.Pod)
+		}
+	}
+}

@@ -13,9 +13,10 @@ const (
 	// leaving the roster and stopping the servers need the rest.
 	DefaultStopTimeout = 18 * time.Second
 	// lastChangesWait is the least time from the announcement of a stop to the stop. Aggregators send the changes that
-	// they have collected within a second after gossip has brought them the announcement.
+	// they have collected within a second after gossip has brought them the announcement. A shutdown of the whole cluster
+	// can still lose these changes: without copies, without the aggregators' preStop delay, or if gossip is slower.
 	lastChangesWait = 2 * time.Second
-	// finishTimeout limits the time to send the last slot.
+	// finishTimeout limits the time to send the last slot. If the connections to all holders hang, no copy gets it.
 	finishTimeout = time.Second
 	// flushTimeout limits the wait for the open block of series to be written.
 	flushTimeout = time.Second

@@ -12,7 +12,8 @@
 // unchanged: the store either has all of it, and may reject it, or has none of it.
 //
 // Stale markers are derived from the ring, too. They are the same in a backfill, in a repeated
-// request and after a restart.
+// request and after a restart. An agent sends none when it stops, because it may be restarting. The store
+// therefore shows the series of a removed node until its lookback period has passed.
 //
 // Each source of labelled series has a follower, which is a Sender with its own mark. The store of
 // labelled series is its queue, and already has the stale markers. Followers pause while the summary

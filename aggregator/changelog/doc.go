@@ -10,4 +10,6 @@
 //
 // The watched time of a log that the recorder returns is the time for which memory alone is
 // complete. It ends with the current second. All times are in Unix seconds.
+//
+// The changes of an unwatched period are reduced to their end state. A rollout or deletion in it is dated at its end.
 package changelog

@@ -93,7 +93,8 @@ func isAbout(e *state.Event, pod *entry) bool {
 	return uid == "" || uid == pod.UID || uid == pod.Last().Pod.KubeletUID
 }
 
-// attribute sets the node and the workload of an event.
+// attribute sets the node and the workload of an event. It uses the current owner. A new aggregator lists the
+// last hour's events again, and so may attribute them to an owner that the pod got later.
 func (r *Recorder) attribute(e *state.Event) {
 	found := r.lookup(e.Object.Kind, nameOf(e.Object))
 	switch kind := e.Object.Kind; kind {

@@ -20,6 +20,7 @@ import (
 const (
 	// storeInterval is the time in which changes are collected into one update of a node, or one segment of the
 	// cluster log. Queries read them from memory meanwhile. The stop of an agent or aggregator ends the interval early.
+	// A crash of all aggregators loses one interval, or two for a node that has just stopped responding.
 	storeInterval = 15 * time.Second
 	// roundInterval is the shortest time between two rounds. It applies while the sender is not idle.
 	roundInterval = time.Second
@@ -30,7 +31,7 @@ const (
 	// write to disk.
 	maxInFlight, sendTimeout = 64, 10 * time.Second
 	// heartbeat is the longest time between two updates of a node. An empty update extends the watched
-	// time of the agent's log.
+	// time of the agent's log. After a crash of all aggregators, this much of a quiet node's log can be unwatched.
 	heartbeat = 5 * time.Minute
 	// After a failure, the wait doubles from minBackoff to maxBackoff.
 	minBackoff, maxBackoff = 2 * time.Second, time.Minute

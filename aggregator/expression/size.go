@@ -15,7 +15,7 @@ import (
 )
 
 // Parsing and compiling cannot be interrupted, and some of it takes quadratic time, so the
-// text of a request has limits. docs/promql-details.md lists them.
+// text of a request has limits. docs/reference/limits.md lists them.
 const (
 	// MaxLength limits the text of a request, in bytes. Dashboards send lists of thousands of names.
 	MaxLength = 512 << 10

@@ -16,6 +16,7 @@ import (
 
 // watchDelay is the time after the start of a node, or of the first aggregator, in which a log may be
 // absent, in seconds. A sample's slot begins before the sample is taken, and the first list takes time.
+// A real loss of that time is therefore not reported.
 const watchDelay = 60
 
 // count adds a node that memory has served to the coverage.

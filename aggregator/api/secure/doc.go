@@ -10,5 +10,5 @@
 //     nodes and pods that RBAC allows it to list in the group metrics.k8s.io, whether or not
 //     that group is served.
 //
-// Reviews are cached for a minute and rate-limited. docs/security.md states the limits.
+// Reviews are cached for a minute and rate-limited. docs/reference/limits.md states the limits.
 package secure

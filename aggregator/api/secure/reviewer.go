@@ -28,7 +28,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// docs/security.md states these limits.
+// docs/reference/limits.md states these limits.
 const (
 	// reviewTTL is how long the result of a review is cached, whether it allows or denies.
 	reviewTTL = time.Minute

@@ -20,7 +20,8 @@ type clock struct {
 }
 
 // recordClock records the time since an agent's previous report in which its clock may have been off. It must be
-// called before r replaces that report, with inv.mu held.
+// called before r replaces that report, with inv.mu held. A clock that is wrong only between two reports leaves
+// no record.
 func (inv *Inventory) recordClock(a *agent, r *report) {
 	previous, c := a.report, &r.clock
 	same := previous != nil && sameProcess(previous.from, r.from)

@@ -68,6 +68,8 @@ func (inv *Inventory) describe(nodesChanged bool, now time.Time) {
 }
 
 // recordDeletions records the end of the Nodes that no longer exist. inv.mu must be held.
+//
+// If a dead node was deleted while no aggregator ran, that time is unknown. Its capacity and its up of 0 then last until now.
 func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
 	previous := inv.expected
 	inv.expected = expected

@@ -16,6 +16,9 @@
 // The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
 // writes. Queries read an immutable [View], and never the [shared.Store].
 //
+// A node that joins and leaves while no aggregator runs gets no entry, so its loss is not reported. If the
+// register itself is lost, a new one has earlier time only once an agent has reported it.
+//
 //	entry.go     one node, and how two versions of it merge
 //	timeline.go  a fact that changes rarely
 //	observe.go   how observations change an entry

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// format is the number of the stored form, which docs/formats.md describes.
+	// format is the number of the stored form, which docs/internals/formats.md describes.
 	format = 1
 	// maxDecoded limits the stored form after decompression, in bytes.
 	maxDecoded = 32 << 20

@@ -143,6 +143,8 @@ func (r *Register) Held(node string, h Holding) {
 			// The last slot may end after the departure was noticed.
 			e.sampled = e.sampled.Union(h.Periods.Within(period.Period{From: p.From, To: p.To + clockSkew}))
 			// The copy's end is the node's if the holder followed and outlived it, and has reported since.
+			// A node that is cut off and never returns looks the same. Its later samples then count as lost only if an
+			// aggregator has polled it since.
 			end := have.Bounds().To
 			final := h.At+1 >= p.To || e.idle.Contains(span(end, end+1))
 			if final && h.Followed && h.Holder.Contains(span(end, end+1)) {

@@ -6,6 +6,9 @@ import "github.com/rollcall-metrics/rollcall/pkg/bloom"
 const minFilterBytes = 1 << 10
 
 // A filter is a Bloom filter of namespaces and pods. A nil filter is empty.
+//
+// A node with far more pods than its filter is sized for matches most names. It then receives queries about other
+// nodes' pods, and is missing from their results while it is down.
 type filter bloom.Filter
 
 // A key is the hash of a name.

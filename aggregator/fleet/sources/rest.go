@@ -118,7 +118,8 @@ func (n *Node) Contents(p period.Period, indexed period.Set, matches func(namesp
 	return false, len(left) > 0
 }
 
-// End returns the end of the last slot of a node that is gone for good, and otherwise 0.
+// End returns the end of the last slot of a node that is gone for good, and otherwise 0. Its series end there, even if
+// its agent ran for some seconds longer.
 func (n *Node) End() int64 {
 	if n.entry == nil || n.entry.Open || n.hasAgent() {
 		return 0

@@ -154,6 +154,9 @@ func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncop
 
 // unwritten returns the time in which the node may have had scraped samples that it never wrote: the slot
 // after each end of scraping that was not a clean stop. It omits what the operation does not depend on.
+//
+// A crash also loses a scrape that was running during the last write. Its samples are dated before that slot, so
+// their time is not reported.
 func (r *Report) unwritten(c *labelled.Collection, o *Operation) (all period.Set) {
 	if c.Source != labelled.Scrape {
 		return nil
@@ -183,7 +186,7 @@ func (r *Report) longestWait(c *labelled.Collection) int64 {
 }
 
 // lost returns the time in which a source was on, and which its collection lacks. It omits the wait for an
-// agent's first reading.
+// agent's first reading. A real loss that is no longer than that wait is therefore not reported.
 func (r *Report) lost(source labelled.Source, c *labelled.Collection) period.Set {
 	wait := r.longestWait(c)
 	if len(c.Enabled) == 0 { // The source's interval is unknown.

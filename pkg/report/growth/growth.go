@@ -2,6 +2,9 @@
 //
 // A least-squares line also has a slope for a single jump, a warm-up or the teeth of a garbage collector. This
 // package therefore splits a window into parts, and first requires that their minima rise evenly.
+//
+// A cache that fills at a constant rate still counts as growth, and so does the rise of a daily cycle that the previous
+// day lacks. Usage that grows in a few large steps does not.
 package growth
 
 import (

@@ -24,7 +24,7 @@ func TestSharedNamespace_Slow(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"chart": chart,
-		// As docs/install.md describes it.
+		// As docs/kustomize.md describes it.
 		"kustomize": kustomize(t, "metrics-api monitoring", "namespace: monitoring",
 			"patches:", "- patch: '{$patch: delete, apiVersion: v1, kind: Namespace, metadata: {name: rollcall}}'"),
 	} {

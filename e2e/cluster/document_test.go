@@ -19,10 +19,17 @@ type document struct {
 func (u *usage) document(name string, adapt ...string) *document {
 	u.Helper()
 	d := &document{u, u.TempDir(), map[string][]string{}, strings.NewReplacer(adapt...)}
+	d.read(name)
+	return d
+}
+
+// read adds the blocks of a file.
+func (d *document) read(name string) {
+	d.Helper()
 	heading, indent := "", 0
 	var block []string
 	inside := false
-	for line := range strings.Lines(u.readFile("../../" + name)) {
+	for line := range strings.Lines(d.readFile("../../" + name)) {
 		line = strings.TrimSuffix(line, "\n")
 		text := strings.TrimLeft(line, " ")
 		switch {
@@ -37,7 +44,6 @@ func (u *usage) document(name string, adapt ...string) *document {
 			heading = strings.TrimPrefix(line, "## ")
 		}
 	}
-	return d
 }
 
 // try runs the nth block below a heading that begins like this, counted from 0. The empty heading

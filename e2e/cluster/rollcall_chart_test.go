@@ -234,7 +234,7 @@ func (i *installer) expectRefusal(when string) {
 		return nil
 	}
 	if i.apply != "" {
-		i.document("docs/platforms.md", "dist/rollcall-0.1.0.tgz", i.chart, "sleep 2", "").run("Argo CD", 1)
+		i.document("docs/argo-cd.md", "dist/rollcall-0.1.0.tgz", i.chart, "sleep 2", "").run("Argo CD", 1)
 		i.eventually("the API server has loaded the guard", func(context.Context) error { return refuses(upgrade + " --dry-run=server") })
 	}
 	if err := refuses(upgrade); err != nil {
@@ -247,6 +247,7 @@ func (i *installer) expectRefusal(when string) {
 // metrics-server that has registered both versions.
 func (i *installer) besideMetricsServer() {
 	d := i.document("docs/replace-metrics-server.md", "helm upgrade", i.helm+" upgrade", "dist/rollcall-0.1.0.tgz", i.chart)
+	d.read("docs/restore-metrics-server.md")
 	for _, version := range []string{"v1beta1", "v1"} {
 		i.kubectl(metricsServerAPI(version), "apply", "-f", "-")
 	}
@@ -258,7 +259,7 @@ func (i *installer) besideMetricsServer() {
 
 	d.run("3. Switch", 0)
 	if i.apply == "" {
-		d.run("With Helm", 1)
+		d.run("5. Make it last", 0)
 	} else {
 		i.must(i.upgrade(i.chart, "metricsApi.apiService.create=true"))
 	}
@@ -267,16 +268,16 @@ func (i *installer) besideMetricsServer() {
 
 	if i.apply == "" {
 		i.must(i.upgrade(i.chart, "aggregator.replicas=3")) // without --take-ownership
-		d.run("With Helm", 2)
+		d.run("1. Release", 0)
 	} else {
 		i.must(i.upgrade(i.chart, standby))
 	}
-	d.run("Back", 2)
+	d.run("3. Point", 1)
 	if i.apply != "" { // The APIService has kept the guard's annotation.
 		i.expectRefusal("after the way back")
 		d.run("3. Switch", 0)
 		i.expectService("after the second switch", serviceOfRollcall)
-		d.run("Back", 2)
+		d.run("3. Point", 1)
 		i.must(i.upgrade(i.chart, standby))
 	}
 	i.must(i.uninstall())

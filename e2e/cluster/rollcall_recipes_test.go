@@ -111,11 +111,15 @@ func (u *usage) switchToReplaceRecipe() {
 	d.run("3. Send alerts", 1)
 	u.awaitMessage(direct, "ClusterHasNodes")
 
+	d = u.manual("docs/replace-metrics-server.md")
+	d.run("1. Set up", 0)
 	u.eventually("the checks before the switch", func(context.Context) error { // The aggregators have just been replaced.
-		_, err := d.try("5. Replace metrics-server", 0)
+		_, err := d.try("2. Check", 0)
 		return err
 	})
-	d.run("5. Replace metrics-server", 1, 2)
+	d.run("3. Switch", 0)
+	d.run("5. Make it last", 0)
+	d.run("6. Remove", 0)
 	u.servesTop(serviceOfRollcall)
 	if got := direct.named("ClusterHasPods"); len(got) > 0 {
 		u.Errorf("min-severity has not dropped the info alert: %v", got)

@@ -20,6 +20,8 @@ import (
 // list may fail, and the HorizontalPodAutoscalers go on.
 func (u *usage) replace() {
 	d := u.document("docs/replace-metrics-server.md")
+	d.read("docs/restore-metrics-server.md")
+	d.read("docs/kustomize.md")
 	manifests, err := filepath.Rel(d.dir, u.manifests())
 	if err != nil {
 		u.Fatal(err)
@@ -29,11 +31,13 @@ func (u *usage) replace() {
 		u.Fatal(err)
 	}
 	d.adapt = strings.NewReplacer(
+		"components: []", "components: ["+manifests+"/components/metrics-api-standby]",
 		"[manifests/", "["+manifests+"/", "$REGISTRY/", "rollcall.test/", "$TAG", oldTag,
 		"https://github.com/kubernetes-sigs/metrics-server/releases/download/v0.9.0/components.yaml", ours)
 
 	l := u.list()
-	d.run("1. Set up", 0)
+	d.run("With kustomize", 0)
+	u.must("kubectl -n rollcall rollout status daemonset/rollcall-agent deployment/rollcall-aggregator")
 	d.goesOn(serviceOfMetricsServer)
 	d.look()
 	u.compareAges()
@@ -98,7 +102,7 @@ func (d *document) believed() {
 func (d *document) look() {
 	d.Helper()
 	d.eventually("Rollcall has an answer of all nodes", func(context.Context) error {
-		out, err := d.try("2. Look", 0)
+		out, err := d.try("Compare the values", 0)
 		if err != nil {
 			return err
 		}
@@ -108,7 +112,7 @@ func (d *document) look() {
 		}
 		return nil
 	})
-	if out, err := d.try("2. Look", 1); err != nil || out != "ok" {
+	if out, err := d.try("2. Check", 0); err != nil || !strings.HasSuffix(out, "ok") {
 		d.Errorf("the API server reaches aggregators: %q, %v", out, err)
 	}
 	d.goesOn(serviceOfMetricsServer)
@@ -117,7 +121,7 @@ func (d *document) look() {
 // last has the switch last, and removes metrics-server.
 func (d *document) last() {
 	d.Helper()
-	d.run("5. Make it last", 0)
+	d.run("Without Helm", 0)
 	d.goesOn(serviceOfRollcall)
 	d.run("6. Remove metrics-server", 0)
 	d.goesOn(serviceOfRollcall)
@@ -136,13 +140,13 @@ func (d *document) back() {
 		d.Fatal(err)
 	}
 	// The first command fails in the end, as the document says, and the next waits.
-	if _, err := d.try("Back", 0); err == nil || !strings.Contains(err.Error(), "may not be true if caBundle is present") {
+	if _, err := d.try("2. Install", 0); err == nil || !strings.Contains(err.Error(), "may not be true if caBundle is present") {
 		d.Errorf("metrics-server's manifest, while Rollcall is asked: %v", err)
 	}
 	d.kubectl(nil, "rollout", "status", "--namespace", "kube-system", "deployment/metrics-server", "--timeout=2m")
 	d.warm()
 	d.goesOn(serviceOfRollcall)
-	d.run("Back", 1, 2)
+	d.run("3. Point", 0, 1)
 	d.serves(serviceOfMetricsServer)
 	d.kubectl([]byte(d.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	d.goesOn(serviceOfMetricsServer)

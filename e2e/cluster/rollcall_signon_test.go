@@ -20,7 +20,7 @@ import (
 const signOnURL = "https://127.0.0.1:4443"
 
 // signOn looks at the page as browsers do behind oauth2-proxy, by the commands of
-// docs/teams.md.
+// docs/ingress.md.
 func (u *usage) signOn() {
 	program := os.Getenv("ROLLCALL_OAUTH2_PROXY")
 	if program == "" {
@@ -38,7 +38,7 @@ func (u *usage) signOn() {
 		r.SetXForwarded()
 	}})
 
-	d := u.document("docs/teams.md", "oauth2-proxy ", "exec "+program+" ",
+	d := u.document("docs/ingress.md", "oauth2-proxy ", "exec "+program+" ",
 		"https://login.example.com", issuerURL, "https://metrics.example.com", signOnURL,
 		"rollcall-metrics-api.rollcall.svc", "rollcall-metrics-api.rollcall.svc:8443", "--cookie-refresh=5m", "--cookie-refresh=1s")
 	const section = "Single sign-on"

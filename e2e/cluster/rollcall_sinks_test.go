@@ -20,7 +20,7 @@ type stores struct {
 	prometheus *promtest.Server
 }
 
-// stores starts them, and creates the Secrets that docs/sinks.md name.
+// stores starts them, and creates the Secrets that docs/sql.md and docs/remote-write.md name.
 func (f *fleet) stores() *stores {
 	f.Helper()
 	database, err := sqltest.MariaDB("--bind-address=0.0.0.0")

@@ -25,7 +25,7 @@ func seriesKey(metric map[string]string) string {
 	return "{" + strings.Join(pairs, ",") + "}"
 }
 
-// omitted reports whether agents leave out a series of Prometheus on purpose, as docs/sources.md describes.
+// omitted reports whether agents leave out a series of Prometheus on purpose, as docs/differences.md describes.
 func omitted(f labelled.Family, metric map[string]string) bool {
 	switch {
 	case f.Source != labelled.Cadvisor:

@@ -28,7 +28,7 @@ const (
 	aggregators    = "app.kubernetes.io/name=rollcall,app.kubernetes.io/component=aggregator"
 )
 
-// TestRollcall deploys Rollcall as in docs/install.md, breaks one part of the cluster after the
+// TestRollcall deploys Rollcall as in docs/kustomize.md, breaks one part of the cluster after the
 // other, and then upgrades Rollcall. TestMetricsAPI stops a kubelet and kills the aggregators.
 func TestRollcall(t *testing.T) {
 	inTurn(t, []string{oldTag, newTag}, []step{

@@ -88,7 +88,7 @@ func (l *trueLapse) isCrossedBy(q *scrapeQuery, step time.Duration) bool {
 	return q.function == "rate" && l.bridged && step-q.window < l.previous && l.until <= step
 }
 
-// requires returns the mildest end of an instant query that docs/missing-data.md allows, given a lapse.
+// requires returns the mildest end of an instant query that docs/internals/coverage.md allows, given a lapse.
 func (l *trueLapse) requires(q *scrapeQuery, step, interval time.Duration) strictness {
 	lastMissed := l.until - interval - rounding // The scrape at until makes up for any later one.
 	switch {
@@ -104,7 +104,7 @@ func (l *trueLapse) requires(q *scrapeQuery, step, interval time.Duration) stric
 	return isComplete
 }
 
-// permits returns the strictest end of an instant query that docs/missing-data.md allows, given a lapse.
+// permits returns the strictest end of an instant query that docs/internals/coverage.md allows, given a lapse.
 func (l *trueLapse) permits(q *scrapeQuery, step, interval time.Duration) strictness {
 	// A scrape just before the next one is no substitute for the one that was due.
 	wasMadeUp := l.bridged && l.until <= step && l.until-l.due < interval*9/10
@@ -124,7 +124,7 @@ func (l *trueLapse) permits(q *scrapeQuery, step, interval time.Duration) strict
 	return isTolerated
 }
 
-// A scrapeJudge checks results of scraped series in both directions. It follows docs/missing-data.md, and shares no logic
+// A scrapeJudge checks results of scraped series in both directions. It follows docs/internals/coverage.md, and shares no logic
 // with the product.
 //
 // A result that is returned below /strict must have the values that the targets have served, and must not lack an overdue

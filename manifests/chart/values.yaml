@@ -27,7 +27,7 @@ createNamespace: false
 openShift: false
 
 # How long agents keep all kinds of history, such as 36h, 14d or 2w. The default is a day. The chart derives
-# the disk budgets and the size of the volume from it. See docs/settings.md.
+# the disk budgets and the size of the volume from it. See docs/retention.md.
 retention: ""
 
 # The DaemonSet of agents, which read the kubelet and store their node's history.
@@ -179,7 +179,7 @@ states: &states
 
 # Nodes that cannot run the agent, such as Windows nodes, Fargate and virtual kubelets.
 agentless: &agentless
-  # Aggregators read the kubelets of these nodes, and keep a short history; see docs/platforms.md.
+  # Aggregators read the kubelets of these nodes, and keep a short history; see docs/agentless.md.
   enabled: false
 
 # How agents and aggregators verify a kubelet's certificate. By default, they use the cluster's CA.
@@ -232,7 +232,7 @@ aggregator: &aggregator
     limits:
       memory: ""
 
-  # The priority class of the pods.
+  # The priority class of the pods. With the default, an aggregator evicts other pods if no node has room.
   priorityClassName: system-cluster-critical
   # The node selector of the pods.
   nodeSelector:
@@ -394,7 +394,7 @@ alerts: &alerts
   # Names of built-in alerts to leave out.
   disabled: []
   # Which to evaluate if a loaded alert of kube-prometheus-stack has a built-in twin: both, stack or
-  # builtin. See docs/alerts-details.md.
+  # builtin. See docs/alerts.md.
   twins: both
   # Groups of rules, as under the key groups of a Prometheus rule file.
   rules: []
@@ -412,7 +412,7 @@ alerts: &alerts
 
 # Write every slot to a MariaDB or MySQL.
 database: &database
-  # A Secret with DB_HOST, DB_USER and DB_PASSWORD, see docs/sinks.md. Default: none
+  # A Secret with DB_HOST, DB_USER and DB_PASSWORD, see docs/sql.md. Default: none
   secret: ""
   # A data source and a dashboard for Grafana, in ConfigMaps with the labels grafana_datasource
   # and grafana_dashboard
@@ -421,7 +421,7 @@ database: &database
 # Send every sample to Mimir, Thanos, VictoriaMetrics, Cortex or Prometheus.
 remoteWrite: &remoteWrite
   # A Secret with REMOTE_WRITE_URL and, optionally, credentials and limits for backfill, see
-  # docs/sinks.md. Default: none
+  # docs/remote-write.md. Default: none
   secret: ""
 
 # A data source and dashboards for Grafana, see docs/grafana.md, in ConfigMaps with the labels

@@ -46,7 +46,7 @@ func TestReferenceAPI(t *testing.T) {
 		page += golden.Row(golden.Code(p.name), strings.ReplaceAll(p.on, " ", ", "), cmp.Or(golden.Code(values...), p.schema["type"].(string)),
 			golden.Code(fmt.Sprint(cmp.Or[any](p.schema["default"], ""))), p.help)
 	}
-	page += "\n## Outcomes\n\nThe [coverage](../api.md#coverage) has an outcome for each node that it lists.\n\n" + golden.Header("outcome", "meaning")
+	page += "\n## Outcomes\n\nThe [coverage](../missing-data.md#coverage) has an outcome for each node that it lists.\n\n" + golden.Header("outcome", "meaning")
 	for _, o := range outcomes(t) {
 		page += golden.Row(golden.Code(o[0]), o[1])
 	}
@@ -56,7 +56,7 @@ func TestReferenceAPI(t *testing.T) {
 	}
 	golden.Reference(t, "http.md", page)
 
-	page = "# Columns of /api/v1\n\nSelect columns with the parameter `metrics`. [The guide](../api.md#columns) explains how they are measured.\n\n" +
+	page = "# Columns of /api/v1\n\nSelect columns with the parameter `metrics`. [The guide](columns.md) explains how they are measured.\n\n" +
 		golden.Header("column", "unit", "of", "meaning")
 	for _, c := range columns() {
 		page += golden.Row(golden.Code(c[0]), c[1], c[2], c[3])

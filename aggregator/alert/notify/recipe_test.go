@@ -94,7 +94,7 @@ func routed(namespace, severity string) alert.Alert {
 
 // recipe returns the manual's configuration, with all services at one URL and with short waits.
 func recipe(t *testing.T, services string) string {
-	manual, err := os.ReadFile("../../../docs/alerts.md")
+	manual, err := os.ReadFile("../../../docs/alertmanager.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -253,7 +253,7 @@ To change an alert, name it in `+"`--alert-disable`"+`, and copy its expression 
 
 func twinsSection() string {
 	var section strings.Builder
-	section.WriteString("\n## Twins\n\nThese alerts report the same faults. You can [choose which are evaluated](../alerts-details.md#twins).\n")
+	section.WriteString("\n## Twins\n\nThese alerts report the same faults. You can [choose which are evaluated](../alerts.md#twins).\n")
 	section.WriteString("A built-in alert in two rows is replaced by the twin in the first.\n\n")
 	section.WriteString(golden.Header("kube-prometheus-stack", "built-in"))
 	for _, twin := range rule.Twins() {

@@ -19,7 +19,7 @@ const referenceIntro = `# PromQL's metrics
 
 You can query these metrics with [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
 A series has only the labels that apply to it: a pod's series has no container, for example.
-The metrics of a [source](../sources.md) need that source, unless they have an [approximation](../promql-details.md#approximations).
+The metrics of a [source](../sources.md) need that source, unless they have an [approximation](promql.md).
 A histogram has the suffixes ` + "`_bucket`, `_count` and `_sum`" + `, and only the first has the label ` + "`le`" + `.
 `
 

@@ -39,7 +39,7 @@ func TestDashboard(t *testing.T) {
 }
 
 // grafana returns the database as Grafana's data source connects to it, with a user who may
-// do what docs/sinks.md says.
+// do what docs/sql.md says.
 func (d *database) grafana() *database {
 	d.t.Helper()
 	d.grant("SELECT", "grafana")

@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 // password is that of the tests' user, with what escaping may get wrong.
 const password = `p@ss:w/or?d#%41&='"\` + "`$ \t;--é€😀"
 
-// A database is a new one on the server, with a user who may do what docs/sinks.md says.
+// A database is a new one on the server, with a user who may do what docs/sql.md says.
 type database struct {
 	*sql.DB
 	t    testing.TB

@@ -1,5 +1,6 @@
 # The starts of pending and firing alerts. Aggregators write the data of this ConfigMap and the
-# next. It is omitted here so that an update preserves it.
+# next. It is omitted here so that an update preserves it. kubectl replace would delete it:
+# pending alerts would start again, and firing ones would be reported again.
 apiVersion: v1
 kind: ConfigMap
 metadata:

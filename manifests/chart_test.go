@@ -2,6 +2,7 @@ package manifests
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -225,7 +226,7 @@ metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, service: {annotat
 customMetrics: {enabled: true, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
 httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}
-dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
+dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api], allowedCIDRs: [10.0.0.0/28]}
 prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, sources: [cadvisor], additionalLabels: {release: prometheus}}}
 alerts:
   secret: my-receivers
@@ -262,6 +263,8 @@ var alone = map[string]string{
 	"states.enabled":            "states: {enabled: false}",
 	"aggregator.requestTimeout": "aggregator: {requestTimeout: 55s}",
 	"aggregator.gcPercent":      "aggregator: {gcPercent: 100}",
+	// TestPodMonitorOfUsage_Slow has its effect.
+	"prometheus.podMonitor.usage": "",
 	// TestScrapeDisk_Slow has its effect.
 	"scrape.diskPerDay": "",
 	// TestTakeOver_Slow has its effect.
@@ -303,6 +306,14 @@ func TestValues_Slow(t *testing.T) {
 			t.Errorf("%s is not tried", path)
 		}
 	})
+}
+
+func TestPodMonitorOfUsage_Slow(t *testing.T) {
+	with := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true}}")
+	without := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true, usage: false}}")
+	if len(without) != len(with)-1 || strings.Contains(fmt.Sprint(without), "rollcall-resource") {
+		t.Errorf("%d of %d objects remain, want all but the PodMonitor rollcall-resource", len(without), len(with))
+	}
 }
 
 func read(t *testing.T, text string) (values map[string]any) {

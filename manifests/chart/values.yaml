@@ -363,6 +363,9 @@ dashboard: &dashboard
   serviceAccounts:
   - kubernetes-dashboard-api
   - kubernetes-dashboard
+  # The address ranges that may reach the forwarders, such as [10.0.0.0/28]. They must include the
+  # API server's. Default: all
+  allowedCIDRs: []
 
 # Scraping by Prometheus.
 prometheus: &prometheus
@@ -373,6 +376,9 @@ prometheus: &prometheus
     enabled: false
     # The scrape interval.
     interval: 30s
+    # Also scrape the usage of nodes and pods. Turn this off if Prometheus scrapes the kubelets, and
+    # should get only Rollcall's own metrics.
+    usage: true
     # The sources whose series are scraped too, such as [cadvisor, kubelet]. Omit those that your
     # Prometheus already has from node_exporter or the kubelets.
     sources: []

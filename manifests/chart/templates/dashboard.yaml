@@ -224,5 +224,12 @@ spec:
   - ports:
     - port: 8000
       protocol: TCP
+    {{- with .Values.dashboard.allowedCIDRs }}
+    from:
+    {{- range . }}
+    - ipBlock:
+        cidr: {{ quote . }}
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

@@ -40,9 +40,10 @@ spec:
   podMetricsEndpoints:
   - port: metrics
     interval: {{ .Values.prometheus.podMonitor.interval }}
+{{- if .Values.prometheus.podMonitor.usage }}
 ---
 # The usage of nodes, pods and containers, named as in the kubelet's /metrics/resource and
-# /metrics/cadvisor: see docs/beside-prometheus.md. Omit this if Prometheus scrapes the kubelets.
+# /metrics/cadvisor: see docs/beside-prometheus.md.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -85,4 +86,5 @@ spec:
     - action: labeldrop
       regex: namespace|pod|container
   {{- end }}
+{{- end }}
 {{- end }}

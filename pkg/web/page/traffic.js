@@ -1,6 +1,7 @@
 // @ts-check
 // The charts of a workload's requests, errors and latency. The API provides their queries.
 import { h, replace, sentence } from './dom.js';
+import { requestTime } from './figures.js';
 import { plainWarning } from './promql.js';
 import { QueryChart } from './querychart.js';
 import { here, keepOption, write } from './state.js';
@@ -104,8 +105,9 @@ export class TrafficCharts {
     const wholes = this.queries.filter(({ by }) => !by);
     const updates = wholes.map(whole => {
       const split = this.queries.find(({ figure, by }) => figure === whole.figure && by === this.by);
-      const { figure, by, query, metric, window } = split ?? whole;
+      const { figure, by, query, metric, window, ceiling } = split ?? whole;
       const caption = [h('code', {}, metric), ` over ${duration(window)}. `, !split && `It has no ${this.by}. `];
+      if (ceiling) caption.push(`Its buckets end at ${requestTime(ceiling)}. `);
       const emptyText = figure === 'errors' && by === 'status' ? 'No errors were counted' : undefined;
       const unnamed = by ? 'none' : 'all';
       const { quantity } = figures[figure];

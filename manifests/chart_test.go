@@ -309,7 +309,7 @@ func TestValues_Slow(t *testing.T) {
 }
 
 func TestPodMonitorOfUsage_Slow(t *testing.T) {
-	with := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true}}")
+	with := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true, usage: null}}") // as after --reuse-values
 	without := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true, usage: false}}")
 	if len(without) != len(with)-1 || strings.Contains(fmt.Sprint(without), "rollcall-resource") {
 		t.Errorf("%d of %d objects remain, want all but the PodMonitor rollcall-resource", len(without), len(with))

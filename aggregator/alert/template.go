@@ -16,6 +16,8 @@ import (
 const (
 	// maxText limits an annotation, and all labels of an alert together, in bytes.
 	maxText = 4 << 10
+	// maxAnnotationBytes limits all annotations of an alert together.
+	maxAnnotationBytes = 4 * maxText
 	// maxTrustedString limits a string within a template that is not confined, in bytes.
 	maxTrustedString = 64 << 10
 	// maxQueries limits the different queries of one rule's templates in one evaluation. Each may go to all nodes.
@@ -79,7 +81,7 @@ func (x *expander) labels(s prom.Sample) (labels.Labels, error) {
 // annotate sets the annotations of an alert from its sample.
 func (x *expander) annotate(e *entry) {
 	b := labels.NewBuilder(labels.EmptyLabels())
-	room := 4 * maxText // for all annotations
+	room := maxAnnotationBytes
 	for _, name := range sortedKeys(x.tracker.rule.Annotations) {
 		text := x.expand(x.tracker.rule.Annotations[name], e.sample, e.ActiveAt)
 		text = cutOff(text, min(room, maxText))

@@ -14,12 +14,15 @@ const (
 	Budget = 64 << 20
 	// nodeBudget limits the history of one node, in bytes, so that a whole update fits into a request.
 	nodeBudget = 6 << 20
+	// maxDefaultBudget limits [MaxBudget], in bytes. More would take too long to restore.
+	maxDefaultBudget = 512 << 20
+	// The history may take 1/memoryPart of GOMEMLIMIT by default. Queries may take three eighths of that limit,
+	// and the history is in memory twice while a file of the cluster log is decoded.
+	memoryPart = 5
 )
 
-// MaxBudget returns the default of [Config.MaxBudget] for a GOMEMLIMIT. Queries may take three eighths of
-// that, and the history is in memory twice while a file of the cluster log is decoded. More than 512 MiB would
-// take too long to restore.
-func MaxBudget(memoryLimit int64) int { return int(min(memoryLimit/5, 512<<20)) }
+// MaxBudget returns the default of [Config.MaxBudget] for a GOMEMLIMIT.
+func MaxBudget(memoryLimit int64) int { return int(min(memoryLimit/memoryPart, maxDefaultBudget)) }
 
 // budgetFor returns the limit of the history in bytes, for a retention in seconds.
 func (c *Config) budgetFor(retention int64) int {

@@ -21,12 +21,15 @@ var ErrTruncated = errors.New("results truncated due to limit")
 // nameBytes is the memory of an entry in a set of label values or series, without its text.
 const nameBytes = 96
 
+// samplesPerSeries is the number of samples that a listed series counts as, because its labels take about as much memory.
+const samplesPerSeries = 10
+
 // Series returns the sorted labels of the series that match any selector and have a sample in the
 // period. It returns at most limit series, and adds a warning if there are more. A limit of 0
 // returns all. A result of more than a tenth of [Config.MaxSamples] series is an error.
 func (s *Session) Series(ctx context.Context, all []selector.Selector, p Period, limit int) (found []labels.Labels, _ annotations.Annotations, err error) {
-	maxSeries := s.evaluator.cfg.MaxSamples / 10 // A label set takes the memory of several samples.
-	seen := map[uint64]bool{}                    // Selectors may overlap.
+	maxSeries := s.evaluator.cfg.MaxSamples / samplesPerSeries
+	seen := map[uint64]bool{} // Selectors may overlap.
 	l := s.listing(p, grouping{all: true})
 	err = l.list(ctx, all, func(series labels.Labels) error {
 		hash := series.Hash()

@@ -17,8 +17,11 @@ var errNeedsTime = errors.New("the query needs a longer timeout")
 // maxTimeout returns the upper limit of [Options.Timeout].
 func (e *Evaluator) maxTimeout() time.Duration { return max(query.LongTimeout, e.cfg.Timeout) }
 
+// minBulkTimeout is the shortest [Evaluator.BulkTimeout].
+const minBulkTimeout = time.Minute
+
 // BulkTimeout returns the timeout for a session that runs many queries, or that waits for many others.
-func (e *Evaluator) BulkTimeout() time.Duration { return max(time.Minute, e.cfg.Timeout) }
+func (e *Evaluator) BulkTimeout() time.Duration { return max(minBulkTimeout, e.cfg.Timeout) }
 
 // checkPeriod returns errNeedsTime if a period is long, and the session has the default timeout of a short one.
 func (s *Session) checkPeriod(p Period) error {

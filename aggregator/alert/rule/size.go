@@ -9,6 +9,21 @@ import (
 // entryBytes is the memory that a group, a rule or a label needs beyond its text, roughly.
 const entryBytes = 64
 
+// The limits of rules: their number, their bytes, and the bytes of their compiled regular expressions.
+const (
+	maxTrustedRules       = 15_000
+	maxTrustedBytes       = 24 << 20
+	maxTrustedCompilation = 256 << 20
+
+	maxTenantRules       = 1500
+	maxTenantBytes       = 2 << 20
+	maxTenantCompilation = 32 << 20
+
+	maxTotalRules       = 15_000
+	maxTotalBytes       = 24 << 20
+	maxTotalCompilation = 512 << 20
+)
+
 // A size is an amount of rules, or a limit of it.
 type size struct {
 	rules, bytes int
@@ -17,14 +32,14 @@ type size struct {
 }
 
 // trustedLimit applies to each file, and to all objects of a trusted namespace together.
-func trustedLimit() size { return size{15_000, 24 << 20, 256 << 20} }
+func trustedLimit() size { return size{maxTrustedRules, maxTrustedBytes, maxTrustedCompilation} }
 
 // tenantLimit applies to all objects of any other namespace together. Sloth and Pyrra write up to about 20 rules
 // and 25 KiB for an SLO. A namespace may have 50 of those besides its other rules, and a cluster 500.
-func tenantLimit() size { return size{1500, 2 << 20, 32 << 20} }
+func tenantLimit() size { return size{maxTenantRules, maxTenantBytes, maxTenantCompilation} }
 
 // totalLimit applies to all files together, and to the objects of all untrusted namespaces together.
-func totalLimit() size { return size{15_000, 24 << 20, 512 << 20} }
+func totalLimit() size { return size{maxTotalRules, maxTotalBytes, maxTotalCompilation} }
 
 func (s size) plus(other size) size {
 	return size{s.rules + other.rules, s.bytes + other.bytes, s.compilation + other.compilation}

@@ -13,6 +13,10 @@ import (
 const (
 	// stableRun is the length of a run after which the kubelet resets its backoff, in seconds.
 	stableRun = 600
+	// loopRestarts is the number of restarts from which short runs are a crash loop. A single one is no loop yet.
+	loopRestarts = 2
+	// recoveryMargin is how far a run must exceed twice the previous one to end a crash loop, in seconds.
+	recoveryMargin = 30
 	// startRetry is the time in which a new pod may fail to start, in seconds. Registries throttle pulls, and
 	// a Secret may be created just after its pod.
 	startRetry = 60
@@ -76,13 +80,13 @@ func crashLooping(now int64, o *state.Object, c *state.ContainerStatus) bool {
 	switch last := cmp.Or(c.Terminated, c.Last); {
 	case c.Waiting == "CrashLoopBackOff", c.Waiting == "RunContainerError":
 		return true
-	case c.Restarts < 2, last == nil, last.Unknown(), last.Reason == endedByReboot, length(last) >= stableRun:
+	case c.Restarts < loopRestarts, last == nil, last.Unknown(), last.Reason == endedByReboot, length(last) >= stableRun:
 		return false
 	case c.Terminated != nil:
 		role, policy := specOf(o, c.Name).Role, cmp.Or(o.Pod.Spec.RestartPolicy, "Always")
 		return role == state.Sidecar || last.ExitCode != 0 && policy != "Never" || role == state.Main && policy == "Always"
 	default: // A container that clearly outlasts its previous run has recovered.
-		return c.Running != 0 && now-c.Running < min(2*length(last)+30, stableRun)
+		return c.Running != 0 && now-c.Running < min(2*length(last)+recoveryMargin, stableRun)
 	}
 }
 

@@ -1,5 +1,7 @@
 # Aggregators evaluate the built-in alerts and the rule files in the ConfigMap rollcall-rules,
 # and send messages to the URLs in the Secret rollcall-notify. See docs/alerts.md.
+#
+# Aggregators connect to the receivers, and keep state in two more ConfigMaps.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -4,6 +4,8 @@
 # List it after one component of each line. It includes none, because kustomize rejects duplicates.
 #   metrics-api-standby, metrics-api or metrics-api-v1
 #   scrape or scrape-two-weeks
+#
+# The Helm value implies scrape and metrics-api-standby.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -4,6 +4,8 @@
 #
 # On a full node, the second agent evicts a pod of lower priority. Do not combine this with the
 # component persistent, whose directory only one agent can use.
+#
+# The Helm chart chooses this strategy by itself if it detects that there are no copies.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,7 @@
 # Aggregators run in their node's network, for an API server that cannot reach pods. See
 # docs/platforms.md.
+#
+# It includes the component loopback. Pod Security is no longer enforced in the namespace.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,8 @@
 # Agents read CPU throttling, disk I/O and packets from cAdvisor, and the kubelet's own
 # metrics. This costs the kubelet CPU: see docs/sources.md.
+#
+# Agents get the right to read nodes/metrics. A full node's kubelet uses about 0.5 s more CPU per
+# minute.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,8 @@
 # Closes port 8000, which has no authentication, except for kubectl port-forward. Other
 # clients can use the authenticated port of the component metrics-api.
+#
+# The clients of port 8000 stop working: the component dashboard, the data source of the component
+# grafana, and helm test.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,6 +1,8 @@
 # Aggregators serve metrics.k8s.io on port 8443, but are not registered with the API server.
 # An existing metrics-server stays in use, so you can compare results before you switch. See
 # docs/replace-metrics-server.md.
+#
+# Aggregators watch all Pods, even with no-states.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

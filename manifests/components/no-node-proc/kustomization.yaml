@@ -1,4 +1,6 @@
 # Agents do not read the node's CPU modes, memory, load and disks from /proc. See docs/sources.md.
+#
+# These metrics are then missing or approximated.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,9 @@
 # Aggregators record no history of pods, workloads and events, and lose the rights to read them.
 # With metrics-api, they still watch Pods. See docs/install.md.
+#
+# Events, workloads, requests, limits and most kube_* series are then missing. With metrics-api, the
+# current states of pods remain. With kubectl, also delete the ClusterRole and the
+# ClusterRoleBinding rollcall-states of an earlier installation.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -5,6 +5,9 @@
 # The Pod Security levels "restricted" and "baseline" forbid hostPath, so the namespace
 # becomes "privileged". A user who may create pods in it can then become root on any node.
 # Warnings and audit stay at "restricted", so expect a warning about the agent.
+#
+# Without it, a new agent restores the history from a copy on another node. Use it on a single node,
+# and if all nodes reboot together or all agents' pods may be deleted at once.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -4,6 +4,9 @@
 #
 # There is no egress policy for the store. It would block all other egress, including that
 # to the kubelet and gossip.
+#
+# The store can be Mimir, Thanos or VictoriaMetrics, for example. Each node opens up to two
+# connections to it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -3,6 +3,8 @@
 #
 # There is no egress policy for the database. It would block all other egress, including
 # that to the agents.
+#
+# Each aggregator opens one connection per slot.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

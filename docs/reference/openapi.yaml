@@ -290,46 +290,68 @@ components:
       description: An error. http.md lists the codes and their statuses.
   schemas:
     Container:
+      description: The history of one container, which continues when it restarts.
+        In the response for a single pod, it also has its state.
       properties:
         image:
+          description: The image of the container.
           type: string
         lastTermination:
+          description: The reason for the last termination, such as `OOMKilled`.
           type: string
         lastTerminationTime:
+          description: The time of the last termination.
           format: int64
           type: integer
         limits:
+          description: The limits in force.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         metrics:
+          description: Its points, sorted by time. With `unsampled=true`, the list
+            may be empty.
           items:
             $ref: '#/components/schemas/Point'
           type: array
         name:
+          description: The name of the container.
           type: string
         ready:
+          description: True if the container is ready.
           type: boolean
         reason:
+          description: Why it is waiting or has terminated.
           type: string
         requests:
+          description: The requests in force.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         restarts:
+          description: The kubelet's count since the pod was created, as in `kubectl
+            get pods`. It may include one for a container that vanished during an
+            eviction.
           format: int64
           type: integer
         role:
+          description: Either `init` or `sidecar`. A main container has none.
           type: string
         starts:
           description: The container's start times, in Unix seconds.
@@ -338,95 +360,136 @@ components:
             type: integer
           type: array
         state:
+          description: One of `running`, `waiting` and `terminated`.
           type: string
         terminations:
+          description: The newest terminations in the period, oldest first, including
+            those of earlier pods of this name.
           items:
             properties:
               exitCode:
+                description: The exit code.
                 format: int64
                 type: integer
               finished:
+                description: When the run ended.
                 format: int64
                 type: integer
               reason:
+                description: The reason from Kubernetes, such as `OOMKilled`.
                 type: string
               started:
+                description: When the run began.
                 format: int64
                 type: integer
             required:
             - exitCode
             - finished
+            title: Termination
             type: object
           type: array
         terminationsNotListed:
+          description: The number of entries that `terminations` omits.
           format: int64
           type: integer
       required:
       - name
       - metrics
+      title: Container
       type: object
     Coverage:
+      description: The nodes and periods that a result lacks. For a pod or a namespace,
+        only the nodes that may have run it count.
       properties:
         answered:
+          description: The number of nodes that responded in full.
           format: int64
           type: integer
         asked:
+          description: The number of nodes that were queried.
           format: int64
           type: integer
         behind:
+          description: Nodes that responded, but lack the newest three slots or more,
+            because their kubelet returns no samples. A node without any sample in
+            the period is `missing` instead.
           items:
             $ref: '#/components/schemas/Missing'
           type: array
         behindNotListed:
+          description: The number of entries that `behind` omits.
           format: int64
           type: integer
         complete:
+          description: True if nothing is `missing`, `lost`, `unwatched` or `uncollected`.
+            The other lists do not affect it.
           type: boolean
         expected:
+          description: The number of nodes that should respond.
           format: int64
           type: integer
         fromCopies:
+          description: The number of nodes whose samples came from copies on other
+            nodes.
           format: int64
           type: integer
         gapPeriods:
+          description: The time in which any node of `behind` or `gaps` lacks samples.
+            If there are too many periods, the closest are joined.
           items:
             properties:
               from:
+                description: The start of the period.
                 format: int64
                 type: integer
               to:
+                description: A time in the last slot of the period.
                 format: int64
                 type: integer
             required:
             - from
             - to
+            title: GapPeriod
             type: object
           type: array
         gaps:
+          description: Nodes that responded, but have no samples for more than three
+            slots and 45 s within the period, because their kubelet or agent was down.
           items:
             $ref: '#/components/schemas/Missing'
           type: array
         gapsNotListed:
+          description: The number of entries that `gaps` omits.
           format: int64
           type: integer
         knownSince:
+          description: The start of the aggregator's record of nodes, if the period
+            starts before it. The record reaches back for the retention at most. A
+            node that left before this time is not counted.
           format: int64
           type: integer
         leftOut:
+          description: What the caller may not see, or what was not checked. It is
+            set only on port 8443.
           items:
             type: string
           type: array
         lost:
+          description: Periods that a node sampled and that no agent has any longer.
           items:
             $ref: '#/components/schemas/Lost'
           type: array
         lostNodes:
+          description: The number of nodes that have lost periods.
           format: int64
           type: integer
         lostNotListed:
+          description: The number of entries that `lost` omits.
           format: int64
           type: integer
         missing:
+          description: The nodes that did not respond in full. A node that is down
+            is not missing for the time that a copy covers.
           items:
             $ref: '#/components/schemas/Missing'
           type: array
@@ -434,71 +497,99 @@ components:
           additionalProperties:
             format: int64
             type: integer
+          description: The number of nodes that `missing` omits, by outcome.
           type: object
         uncollected:
+          description: Periods in which a node or its copy lacks a source that the
+            result uses, besides the kubelet's summary. A reading may be 1.5 intervals
+            late without being listed.
           items:
             properties:
               error:
+                description: The agent's latest error, if the caller may see nodes.
                 type: string
               from:
+                description: The start of the period.
                 format: int64
                 type: integer
               node:
+                description: The node, if the caller may see nodes.
                 type: string
               source:
+                description: The name of the source, such as `cadvisor`.
                 type: string
               to:
+                description: The end of the period, exclusive.
                 format: int64
                 type: integer
               why:
+                description: The reason, with the remedy if there is one.
                 type: string
             required:
             - source
             - from
             - to
             - why
+            title: Uncollected
             type: object
           type: array
         uncollectedNotListed:
+          description: The number of entries that `uncollected` omits.
           format: int64
           type: integer
         unsupported:
+          description: Nodes on which the agent's DaemonSet cannot run.
           items:
             properties:
               node:
+                description: The name of the node.
                 type: string
               reason:
+                description: Why the agent cannot run there.
                 type: string
             required:
             - node
             - reason
+            title: Unsupported
             type: object
           type: array
         unsupportedNotListed:
+          description: The number of entries that `unsupported` omits.
           format: int64
           type: integer
         unwatched:
+          description: Periods for which the states of objects are unknown, or only
+            the last known, if the result uses states. The time before `knownSince`
+            is not listed unless a kind is not watched at all.
           items:
             properties:
               from:
+                description: The start of the period.
                 format: int64
                 type: integer
               kind:
+                description: The kind, if the period concerns the objects of one kind.
                 type: string
               node:
+                description: The node, if the period concerns one node and its pods,
+                  and the caller may see nodes.
                 type: string
               to:
+                description: The end of the period, exclusive.
                 format: int64
                 type: integer
               why:
+                description: The reason, with the remedy if there is one.
                 type: string
             required:
             - from
             - to
             - why
+            title: Unwatched
             type: object
           type: array
         unwatchedNotListed:
+          description: The number of entries that `unwatched` omits.
           format: int64
           type: integer
       required:
@@ -507,104 +598,154 @@ components:
       - answered
       - complete
       - missing
+      title: Coverage
       type: object
     Error:
+      description: The response to a request that failed. It has the coverage if there
+        is one.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         error:
+          description: The cause.
           properties:
             code:
+              description: The [code](http.md#errors) of the error.
               type: string
             message:
+              description: A description of the error.
               type: string
           required:
           - code
           - message
+          title: ErrorDetail
           type: object
       required:
       - error
+      title: Error
       type: object
     Event:
+      description: Something that happened to an object. A warning that repeats appears
+        once in ten minutes, with the `time`, `count` and `message` of its last occurrence
+        in the period.
       properties:
         container:
+          description: The container, if it concerns one.
           type: string
         count:
+          description: How often a warning had occurred by `time`, if more than once.
           format: int64
           type: integer
         detail:
+          description: Further facts, such as an exit code.
           type: string
         kind:
+          description: The kind of the object.
           type: string
         message:
+          description: The message of a warning. On port 8443, it is present only
+            if the caller may list `events` in the namespace.
           type: string
         name:
+          description: The name of the object.
           type: string
         namespace:
+          description: The namespace of the object.
           type: string
         node:
+          description: The node of the object. A warning about a pod has one if the
+            kubelet reported it, or if it first occurred after the second in which
+            the pod was scheduled. `FailedScheduling` never has one.
           type: string
         omitted:
+          description: The number of events about the object, shortly before this
+            one, that exceeded the [limit](limits.md#states-and-events).
           format: int64
           type: integer
         reason:
+          description: The reason from Kubernetes, such as `OOMKilled` or `FailedScheduling`.
           type: string
         time:
+          description: When it happened.
           format: int64
           type: integer
         type:
+          description: What happened, such as `rollout` or `oom_kill`.
           type: string
         workload:
+          description: The workload of the object.
           properties:
             kind:
+              description: Its kind, such as `Deployment`.
               type: string
             name:
+              description: Its name.
               type: string
           required:
           - kind
           - name
+          title: Owner
           type: object
       required:
       - time
       - type
       - kind
       - name
+      title: Event
       type: object
     Events:
+      description: What happened in a period.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         events:
+          description: The events, newest first.
           items:
             $ref: '#/components/schemas/Event'
           type: array
         total:
+          description: The number of events before `limit` was applied. It is exact
+            for up to 2000 further warnings per node. Beyond that, it may count a
+            warning twice if its pod or Node was deleted in the hour before an aggregator
+            started.
           format: int64
           type: integer
       required:
       - events
       - coverage
+      title: Events
       type: object
     Growths:
+      description: The growth of memory in some pods.
       properties:
         containers:
+          description: The containers whose working set grows steadily.
           items:
             properties:
               fullAt:
+                description: When the usage reaches its limit at this rate. It is
+                  absent without a limit.
                 format: int64
                 type: integer
               limit:
+                description: Its memory limit, if it has one.
                 format: int64
                 type: integer
               name:
+                description: The name of the container.
                 type: string
               namespace:
+                description: The namespace of its pod.
                 type: string
               perHour:
+                description: The growth, in bytes per hour.
                 type: number
               pod:
+                description: The name of its pod.
                 type: string
               since:
+                description: The start of the time in which the growth was seen. It
+                  may have begun earlier.
                 format: int64
                 type: integer
             required:
@@ -613,6 +754,7 @@ components:
             - name
             - perHour
             - since
+            title: GrowingContainer
             type: object
           type: array
         coverage:
@@ -620,20 +762,27 @@ components:
       required:
       - containers
       - coverage
+      title: Growths
       type: object
     Lost:
+      description: A period whose samples no agent has any longer.
       properties:
         error:
+          description: For `wrong_clock`, the offset of the clock.
           type: string
         from:
+          description: The start of the period.
           format: int64
           type: integer
         node:
+          description: The node that took the samples.
           type: string
         to:
+          description: The end of the period, exclusive.
           format: int64
           type: integer
         why:
+          description: The cause of the loss.
           enum:
           - no_copy
           - holders_gone
@@ -648,23 +797,33 @@ components:
       - from
       - to
       - why
+      title: Lost
       type: object
     Missing:
+      description: A node whose samples are absent or incomplete.
       properties:
         ageSeconds:
+          description: For the outcome `stale`, how much older than requested the
+            node's values are.
           format: int64
           type: integer
         copyUntil:
+          description: The time up to which the result has the node's samples from
+            a copy.
           format: int64
           type: integer
         elapsedMs:
+          description: The duration of that request, in milliseconds.
           format: int64
           type: integer
         error:
+          description: The reason. In `gaps`, it names the first gap.
           type: string
         node:
+          description: The name of the node.
           type: string
         outcome:
+          description: The [outcome](http.md#outcomes) of the request to the node.
           enum:
           - ok
           - stale
@@ -683,156 +842,220 @@ components:
       - node
       - outcome
       - elapsedMs
+      title: Missing
       type: object
     Namespace:
+      description: The total usage of a namespace's pods.
       properties:
         metrics:
+          description: Its points, sorted by time. Each slot is added up before the
+            sum is downsampled.
           items:
             $ref: '#/components/schemas/Point'
           type: array
         name:
+          description: The name of the namespace.
           type: string
         pods:
+          description: The number of its pods.
           format: int64
           type: integer
       required:
       - name
       - pods
       - metrics
+      title: Namespace
       type: object
     Namespaces:
+      description: The history of namespaces.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         namespaces:
+          description: The namespaces, sorted by name.
           items:
             $ref: '#/components/schemas/Namespace'
           type: array
         total:
+          description: The number of matching namespaces.
           format: int64
           type: integer
       required:
       - namespaces
       - coverage
+      title: Namespaces
       type: object
     Node:
+      description: The history of one node.
       properties:
         allocatable:
+          description: Its allocatable resources, if the aggregator can reach the
+            API server.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         metrics:
+          description: Its points, sorted by time.
           items:
             $ref: '#/components/schemas/Point'
           type: array
         name:
+          description: The name of the node.
           type: string
       required:
       - name
       - metrics
+      title: Node
       type: object
     Nodes:
+      description: The history of nodes.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         nodes:
+          description: The nodes, sorted by name unless `sort` is set.
           items:
             $ref: '#/components/schemas/Node'
           type: array
         total:
+          description: The number of items before `limit` was applied.
           format: int64
           type: integer
       required:
       - nodes
       - coverage
+      title: Nodes
       type: object
     Pod:
+      description: The history of one pod. It continues when a pod of the same name
+        replaces it. The response for a single pod or container also has the recorded
+        state at the end of the period, or the last state.
       properties:
         containers:
+          description: Its containers.
           items:
             $ref: '#/components/schemas/Container'
           type: array
         created:
+          description: When the pod was created.
           format: int64
           type: integer
         endReason:
+          description: 'Why it ended: `Completed`, `Deleted`, or a reason from Kubernetes
+            such as `Evicted`.'
           type: string
         ended:
+          description: When the pod finished or was deleted.
           format: int64
           type: integer
         labels:
           additionalProperties:
             type: string
+          description: The labels of the pod.
           type: object
         limits:
+          description: The pod-level limits in force, not the sum of its containers'
+            limits.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         metrics:
+          description: The pod's own points, such as those of network and ephemeral
+            storage, if the parameter `metrics` is set. With `sum=true`, they are
+            the sum of its containers.
           items:
             $ref: '#/components/schemas/Point'
           type: array
         name:
+          description: The name of the pod.
           type: string
         namespace:
+          description: The namespace of the pod.
           type: string
         node:
+          description: The node of its newest sample.
           type: string
         phase:
+          description: The phase of the pod, such as `Running`.
           type: string
         requests:
+          description: The pod-level requests in force, not the sum of its containers'
+            requests.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         workload:
+          description: The top controller of the pod.
           properties:
             kind:
+              description: Its kind, such as `Deployment`.
               type: string
             name:
+              description: Its name.
               type: string
           required:
           - kind
           - name
+          title: Owner
           type: object
       required:
       - namespace
       - name
       - node
+      title: Pod
       type: object
     Pods:
+      description: The history of pods.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         pods:
+          description: The pods, sorted by name unless `sort` is set.
           items:
             $ref: '#/components/schemas/Pod'
           type: array
         stateError:
           description: Why the state of a single pod is missing or may be outdated.
+            The samples are not affected.
           type: string
         total:
+          description: The number of items before `limit` was applied.
           format: int64
           type: integer
       required:
       - pods
       - coverage
+      title: Pods
       type: object
     Point:
+      description: A point has a `timestamp`, which is the start of its slot or step,
+        and an integer for each selected [column](columns.md). A value that the kubelet
+        did not report is absent, never 0. With `exact=true`, a field such as `cpuCount`
+        has the number of slots in each mean.
       properties:
         cpu:
           description: 'CPU in use, over the kubelet''s last two samples. Unit: millicores.
@@ -1091,24 +1314,34 @@ components:
           type: integer
       required:
       - timestamp
+      title: Point
       type: object
     Problems:
+      description: What is wrong now.
       properties:
         alerting:
+          description: The numbers of alerts, if alerts are on. Until a new aggregator
+            has restored its alerts, `unchecked` lists `alert` instead.
           properties:
             firing:
+              description: The number of firing alerts.
               format: int64
               type: integer
             loadErrors:
+              description: The number of files and objects that failed to load.
               format: int64
               type: integer
             notEvaluated:
+              description: The number of rules that fail or lack a metric.
               format: int64
               type: integer
             pending:
+              description: The number of pending alerts.
               format: int64
               type: integer
             silenced:
+              description: The number of firing alerts that have a silence. They are
+                still problems.
               format: int64
               type: integer
           required:
@@ -1116,61 +1349,96 @@ components:
           - pending
           - notEvaluated
           - loadErrors
+          title: Alerting
           type: object
         counts:
           additionalProperties:
             format: int64
             type: integer
+          description: The number of problems of each type, before `limit` was applied.
           type: object
         coverage:
           $ref: '#/components/schemas/Coverage'
         noPods:
+          description: True if the namespace has no pod. Its name may be mistyped.
           type: boolean
         problems:
+          description: The problems, worst first. An empty list means a healthy cluster
+            only without `unchecked`.
           items:
             properties:
               alerts:
+                description: The names of the firing alerts that report the problem.
+                  An alert joins an entry if it is about the same object or workload,
+                  and if its name refers to that type. It then raises the entry's
+                  severity to its own. The other alerts of one name and namespace
+                  share an entry.
                 items:
                   type: string
                 type: array
               container:
+                description: The container, if it concerns one.
                 type: string
               count:
+                description: The number of objects that have the problem.
                 format: int64
                 type: integer
               detail:
+                description: A description of the problem.
                 type: string
               fullAt:
+                description: When a leak reaches the memory limit.
                 format: int64
                 type: integer
               kind:
+                description: The kind of the object.
                 type: string
               message:
+                description: The scheduler's message about a pod without a node, if
+                  the caller may list events.
                 type: string
               name:
+                description: The name of the object, or of the worst of several pods.
+                  It may be empty for an alert or a limit.
                 type: string
               namespace:
+                description: The namespace of the object.
                 type: string
               node:
+                description: The node of the object.
                 type: string
               reason:
+                description: The reason from Kubernetes, such as `Unschedulable`.
+                  For the type `retention`, it names the limit.
                 type: string
               severity:
+                description: Either `critical` or `warning`.
                 type: string
               since:
+                description: The start of the problem if that is known, or the time
+                  of the last OOM kill. For a missing node, it is when the aggregator
+                  noticed. The first ten crash loops, full volumes and throttled containers
+                  have it if they began within the last day, and their history has
+                  no gap since. It is then rounded up to 2 minutes, and may take several
+                  minutes to appear.
                 format: int64
                 type: integer
               type:
+                description: The [type](problems.md) of the problem.
                 type: string
               workload:
+                description: The workload of the object.
                 properties:
                   kind:
+                    description: Its kind, such as `Deployment`.
                     type: string
                   name:
+                    description: Its name.
                     type: string
                 required:
                 - kind
                 - name
+                title: Owner
                 type: object
             required:
             - type
@@ -1179,23 +1447,30 @@ components:
             - name
             - count
             - detail
+            title: Problem
             type: object
           type: array
         total:
+          description: The number of items before `limit` was applied.
           format: int64
           type: integer
         unchecked:
+          description: The types that could not be checked in full.
           items:
             properties:
               types:
+                description: The types of problems that may be absent.
                 items:
                   type: string
                 type: array
               why:
+                description: The reason. For example, a source is off, or the caller
+                  may not see nodes.
                 type: string
             required:
             - types
             - why
+            title: Unchecked
             type: object
           type: array
       required:
@@ -1203,58 +1478,90 @@ components:
       - total
       - counts
       - coverage
+      title: Problems
       type: object
     Retentions:
+      description: How far the history reaches. Every caller may read it.
       properties:
         oldest:
+          description: The first time within the retention at which an agent sampled.
+            It is absent if unknown, and on an agent.
           format: int64
           type: integer
         seconds:
+          description: The longest retention of any node.
           format: int64
           type: integer
         workloadSeconds:
+          description: The default window for workloads.
           format: int64
           type: integer
       required:
       - seconds
       - workloadSeconds
+      title: Retentions
       type: object
     Tops:
+      description: A ranking over a period. CPU has up to three decimals.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         items:
+          description: The items, including those that no longer exist. Items without
+            samples, such as pending pods, are listed only with `q`.
           items:
             properties:
               allocatable:
+                description: The allocatable resources of a node.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Allocatable
                 type: object
               container:
+                description: The name of a container.
                 type: string
               cpu:
+                description: The statistics of CPU, if there are samples.
                 properties:
                   change:
+                    description: The peak minus the lowest value. Time in which the
+                      item did not exist counts as 0, but a gap in its node's samples
+                      does not.
                     type: number
                   last:
+                    description: The value at the end of the period, if there is one.
                     type: number
                   mean:
+                    description: The mean.
                     type: number
                   p95:
+                    description: The 95th percentile. It may be up to 2 % too high,
+                      and CPU is rounded to millicores.
                     type: number
                   peak:
+                    description: The highest value. For a namespace or workload, it
+                      is the sum of its pods in the slot `peakAt`.
                     type: number
                   peakAt:
+                    description: The time of the peak.
                     format: int64
                     type: integer
                   peakAtMost:
+                    description: A value that no slot exceeds. A namespace or workload
+                      has it if the search for its peak ended early, so that `peak`
+                      and `change` may be too low.
                     type: number
                   points:
+                    description: With `step`, the item's share of `sum` at `start
+                      + i*step`, or `null` without a sample. With `agg=max`, they
+                      are its maxima instead.
                     items:
                       nullable: true
                       type: number
@@ -1265,35 +1572,60 @@ components:
                 - peak
                 - peakAt
                 - change
+                title: Stats
                 type: object
               first:
+                description: The item's first slot in the period.
                 format: int64
                 type: integer
               gone:
+                description: True if it has no sample at the end of the period; its
+                  node may be three slots late. A pod that still existed, such as
+                  one in a crash loop, is not gone, but has no `last` value either.
                 type: boolean
               kind:
+                description: The kind of a workload. Pods that no aggregator saw form
+                  workloads without a kind, by the prefix of their names.
                 type: string
               last:
+                description: The item's last slot in the period.
                 format: int64
                 type: integer
               memory:
+                description: The statistics of memory, if there are samples.
                 properties:
                   change:
+                    description: The peak minus the lowest value. Time in which the
+                      item did not exist counts as 0, but a gap in its node's samples
+                      does not.
                     type: number
                   last:
+                    description: The value at the end of the period, if there is one.
                     type: number
                   mean:
+                    description: The mean.
                     type: number
                   p95:
+                    description: The 95th percentile. It may be up to 2 % too high,
+                      and CPU is rounded to millicores.
                     type: number
                   peak:
+                    description: The highest value. For a namespace or workload, it
+                      is the sum of its pods in the slot `peakAt`.
                     type: number
                   peakAt:
+                    description: The time of the peak.
                     format: int64
                     type: integer
                   peakAtMost:
+                    description: A value that no slot exceeds. A namespace or workload
+                      has it if the search for its peak ended early, so that `peak`
+                      and `change` may be too low.
                     type: number
                   points:
+                    description: With `step`, the item's share of `sum` at `start
+                      + i*step`, or `null` without a sample. With `agg=max`, they
+                      are its maxima instead.
                     items:
                       nullable: true
                       type: number
@@ -1304,144 +1636,207 @@ components:
                 - peak
                 - peakAt
                 - change
+                title: Stats
                 type: object
               name:
+                description: The name of the item. For a container, it is that of
+                  its pod.
                 type: string
               namespace:
+                description: The namespace of a workload, pod or container.
                 type: string
               node:
+                description: The last node on which a pod ran.
                 type: string
               oomKills:
+                description: The OOM kills in the period. Nodes have none.
                 format: int64
                 type: integer
               pods:
+                description: For a namespace or workload, the number of pods that
+                  have a sample at the end of the period.
                 format: int64
                 type: integer
               restarts:
+                description: The restarts in the period. Nodes have none.
                 format: int64
                 type: integer
               workload:
+                description: The workload of a pod.
                 properties:
                   kind:
+                    description: Its kind, such as `Deployment`.
                     type: string
                   name:
+                    description: Its name.
                     type: string
                 required:
                 - kind
                 - name
+                title: Owner
                 type: object
             required:
             - name
+            title: TopItem
             type: object
           type: array
         p95Step:
+          description: If present, the `p95` of namespaces and workloads is that of
+            means over this many seconds.
           format: int64
           type: integer
         peakStep:
+          description: For namespaces and workloads, normally 15 or less. If it exceeds
+            the sampling interval, `peak`, `p95` and `change` may be those of means
+            over this many seconds. `peak` is then only a lower bound.
           format: int64
           type: integer
         start:
+          description: With `step`, the time of the first point.
           format: int64
           type: integer
         statesError:
+          description: Why workloads, restarts, kills and pods without samples may
+            be absent. Usage is not affected.
           type: string
         step:
+          description: The time between two points, in seconds.
           format: int64
           type: integer
         sum:
+          description: With `step`, the mean usage of all items that match the filters.
           properties:
             cpu:
+              description: In millicores.
               properties:
                 points:
+                  description: The mean at `start + i*step`, or `null` without a sample.
                   items:
                     nullable: true
                     type: number
                   type: array
               required:
               - points
+              title: Curve
               type: object
             memory:
+              description: In bytes.
               properties:
                 points:
+                  description: The mean at `start + i*step`, or `null` without a sample.
                   items:
                     nullable: true
                     type: number
                   type: array
               required:
               - points
+              title: Curve
               type: object
           required:
           - cpu
           - memory
+          title: TopSum
           type: object
         total:
+          description: The number of all items that match the filters.
           format: int64
           type: integer
       required:
       - items
       - total
       - coverage
+      title: Tops
       type: object
     Volume:
+      description: A claim or a file system. Without the source `host`, a node has
+        only the file system of its kubelet, as `/`.
       properties:
         available:
+          description: The available space, in bytes.
           format: int64
           type: integer
         capacity:
+          description: The size, in bytes.
           format: int64
           type: integer
         growth:
+          description: The growth of the used space, if it is steady and amounts to
+            0.5 % of the capacity.
           properties:
             fullAt:
+              description: When the usage reaches its limit at this rate. It is absent
+                without a limit.
               format: int64
               type: integer
             perHour:
+              description: The growth, in bytes or inodes per hour.
               type: number
             since:
+              description: The start of the time in which the growth was seen. It
+                may have begun earlier.
               format: int64
               type: integer
           required:
           - perHour
           - since
+          title: Growth
           type: object
         inodeGrowth:
+          description: The growth of the used inodes, by the same rules.
           properties:
             fullAt:
+              description: When the usage reaches its limit at this rate. It is absent
+                without a limit.
               format: int64
               type: integer
             perHour:
+              description: The growth, in bytes or inodes per hour.
               type: number
             since:
+              description: The start of the time in which the growth was seen. It
+                may have begun earlier.
               format: int64
               type: integer
           required:
           - perHour
           - since
+          title: Growth
           type: object
         inodesUsed:
+          description: The share of the inodes that is no longer available. It is
+            absent if they have no limit.
           type: number
         name:
+          description: The name of the claim, or the mount point.
           type: string
         namespace:
+          description: The namespace of a claim.
           type: string
         node:
+          description: The node of a file system.
           type: string
         used:
+          description: The share of the space that is no longer available.
           type: number
       required:
       - name
       - capacity
       - available
       - used
+      title: Volume
       type: object
     Volumes:
+      description: The mounted claims and the nodes' file systems.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         total:
+          description: The number of items before `limit` was applied.
           format: int64
           type: integer
         volumes:
+          description: The volumes, the fullest first. Kubelets report a claim only
+            if its driver has statistics, which `hostPath` volumes lack.
           items:
             $ref: '#/components/schemas/Volume'
           type: array
@@ -1449,422 +1844,639 @@ components:
       - volumes
       - total
       - coverage
+      title: Volumes
       type: object
     Workload:
+      description: The pods of one top controller.
       properties:
         containers:
+          description: The statistics of each container, over all pods.
           items:
             properties:
               change:
+                description: In a revision, the change from the revision that `previous`
+                  names.
                 properties:
                   max:
+                    description: The change of the highest sample.
                     properties:
                       cpu:
+                        description: In millicores.
                         format: int64
                         type: integer
                       memory:
+                        description: In bytes.
                         format: int64
                         type: integer
+                    title: Difference
                     type: object
                   mean:
+                    description: The change of the mean.
                     properties:
                       cpu:
+                        description: In millicores.
                         format: int64
                         type: integer
                       memory:
+                        description: In bytes.
                         format: int64
                         type: integer
+                    title: Difference
                     type: object
                   p95:
+                    description: The change of the 95th percentile.
                     properties:
                       cpu:
+                        description: In millicores.
                         format: int64
                         type: integer
                       memory:
+                        description: In bytes.
                         format: int64
                         type: integer
+                    title: Difference
                     type: object
+                title: Changes
                 type: object
               covered:
+                description: The share of the period that has samples.
                 type: number
               image:
+                description: The image in the newest pod.
                 type: string
               limits:
+                description: The limits in the newest pod.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
               max:
+                description: The highest sample.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Used
                 type: object
               mean:
+                description: The mean of the samples.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Used
                 type: object
               name:
+                description: The name of the container.
                 type: string
               oomKills:
+                description: The OOM kills in the period, even if the container had
+                  no sample, or is not restarted.
                 format: int64
                 type: integer
               overProvisioned:
+                description: True if a request is at least twice the recommended one,
+                  and all pods together would free 500m or 1 GiB.
                 type: boolean
               p95:
+                description: The 95th percentile of the samples.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Used
                 type: object
               recommended:
+                description: The recommended resources. They are absent in a revision,
+                  and if there is too little data.
                 properties:
                   limits:
+                    description: The recommended limits.
                     properties:
                       cpu:
+                        description: In millicores.
                         format: int64
                         type: integer
                       memory:
+                        description: In bytes.
                         format: int64
                         type: integer
+                    title: Amounts
                     type: object
                   oomKilledAt:
+                    description: The highest memory limit at an OOM kill.
                     format: int64
                     type: integer
                   position:
+                    description: The container's index in its pod. It is absent for
+                      0.
                     format: int64
                     type: integer
                   requests:
+                    description: The recommended requests.
                     properties:
                       cpu:
+                        description: In millicores.
                         format: int64
                         type: integer
                       memory:
+                        description: In bytes.
                         format: int64
                         type: integer
+                    title: Amounts
                     type: object
                   samples:
+                    description: The number of samples that it rests on.
                     format: int64
                     type: integer
                   seconds:
+                    description: The time that they span. That is less than the period
+                      after a change of the image.
                     format: int64
                     type: integer
                   throttled:
+                    description: The highest share of throttled periods in a pod,
+                      if that kept the CPU request from being lowered.
                     type: number
                 required:
                 - samples
                 - seconds
+                title: Recommendation
                 type: object
               requests:
+                description: The requests in the newest pod.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
               restarts:
+                description: The restarts in the period. After `ContainerStatusUnknown`,
+                  a restart counts once the container runs again.
                 format: int64
                 type: integer
               role:
+                description: Either `init` or `sidecar`, as in the newest pod. A main
+                  container has none.
                 type: string
               shortOfCpu:
+                description: True if `p95` exceeds the CPU request.
                 type: boolean
               shortOfMemory:
+                description: True if `p95` exceeds the memory request, or if `max`
+                  is at 90 % of the limit.
                 type: boolean
               unused:
+                description: The request above `p95`, in all pods that have a node.
+                  An init container has none.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
             required:
             - name
             - covered
+            title: WorkloadContainer
             type: object
           type: array
         fitsNoNode:
+          description: True if a pod's requests, or those that it needs, exceed the
+            allocatable resources of each current node. Taints, affinities and other
+            pods are not considered.
           type: boolean
         kind:
+          description: Its kind, such as `Deployment`.
           type: string
         limits:
+          description: The pod-level limits of the newest pod.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         name:
+          description: Its name.
           type: string
         namespace:
+          description: The namespace of the workload.
           type: string
         notes:
+          description: What to know before you apply the recommendation, such as a
+            raise that was omitted or the loss of the QoS class Guaranteed.
           items:
             type: string
           type: array
         patch:
+          description: For a single workload, the recommendation as a strategic merge
+            patch in YAML. It keeps the order of containers, and omits limits that
+            stay.
           type: string
         podSpec:
+          description: The values of the recommendation for a Job, a single pod or
+            a custom resource, which accept no patch.
           type: string
         pods:
+          description: The number of pods that were running or pending at the end
+            of the period.
           format: int64
           type: integer
         podsEnded:
+          description: The number of pods that finished or were deleted in the period.
           format: int64
           type: integer
         podsGuessed:
+          description: The number of further pods that no aggregator saw, and that
+            were assigned by their names.
           format: int64
           type: integer
         podsMissing:
+          description: The number of `pods` on nodes that did not respond.
           format: int64
           type: integer
         regressed:
+          description: True if the rollout has clearly raised errors or latency.
           type: boolean
         requests:
+          description: The pod-level requests of the newest pod.
           properties:
             cpu:
+              description: In millicores.
               format: int64
               type: integer
             memory:
+              description: In bytes.
               format: int64
               type: integer
+          title: Amounts
           type: object
         revisions:
+          description: For a single workload, its newest revisions, oldest first.
           items:
             properties:
               containers:
+                description: The statistics of each container, over all pods.
                 items:
                   properties:
                     change:
+                      description: In a revision, the change from the revision that
+                        `previous` names.
                       properties:
                         max:
+                          description: The change of the highest sample.
                           properties:
                             cpu:
+                              description: In millicores.
                               format: int64
                               type: integer
                             memory:
+                              description: In bytes.
                               format: int64
                               type: integer
+                          title: Difference
                           type: object
                         mean:
+                          description: The change of the mean.
                           properties:
                             cpu:
+                              description: In millicores.
                               format: int64
                               type: integer
                             memory:
+                              description: In bytes.
                               format: int64
                               type: integer
+                          title: Difference
                           type: object
                         p95:
+                          description: The change of the 95th percentile.
                           properties:
                             cpu:
+                              description: In millicores.
                               format: int64
                               type: integer
                             memory:
+                              description: In bytes.
                               format: int64
                               type: integer
+                          title: Difference
                           type: object
+                      title: Changes
                       type: object
                     covered:
+                      description: The share of the period that has samples.
                       type: number
                     image:
+                      description: The image in the newest pod.
                       type: string
                     limits:
+                      description: The limits in the newest pod.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Amounts
                       type: object
                     max:
+                      description: The highest sample.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Used
                       type: object
                     mean:
+                      description: The mean of the samples.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Used
                       type: object
                     name:
+                      description: The name of the container.
                       type: string
                     oomKills:
+                      description: The OOM kills in the period, even if the container
+                        had no sample, or is not restarted.
                       format: int64
                       type: integer
                     overProvisioned:
+                      description: True if a request is at least twice the recommended
+                        one, and all pods together would free 500m or 1 GiB.
                       type: boolean
                     p95:
+                      description: The 95th percentile of the samples.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Used
                       type: object
                     recommended:
+                      description: The recommended resources. They are absent in a
+                        revision, and if there is too little data.
                       properties:
                         limits:
+                          description: The recommended limits.
                           properties:
                             cpu:
+                              description: In millicores.
                               format: int64
                               type: integer
                             memory:
+                              description: In bytes.
                               format: int64
                               type: integer
+                          title: Amounts
                           type: object
                         oomKilledAt:
+                          description: The highest memory limit at an OOM kill.
                           format: int64
                           type: integer
                         position:
+                          description: The container's index in its pod. It is absent
+                            for 0.
                           format: int64
                           type: integer
                         requests:
+                          description: The recommended requests.
                           properties:
                             cpu:
+                              description: In millicores.
                               format: int64
                               type: integer
                             memory:
+                              description: In bytes.
                               format: int64
                               type: integer
+                          title: Amounts
                           type: object
                         samples:
+                          description: The number of samples that it rests on.
                           format: int64
                           type: integer
                         seconds:
+                          description: The time that they span. That is less than
+                            the period after a change of the image.
                           format: int64
                           type: integer
                         throttled:
+                          description: The highest share of throttled periods in a
+                            pod, if that kept the CPU request from being lowered.
                           type: number
                       required:
                       - samples
                       - seconds
+                      title: Recommendation
                       type: object
                     requests:
+                      description: The requests in the newest pod.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Amounts
                       type: object
                     restarts:
+                      description: The restarts in the period. After `ContainerStatusUnknown`,
+                        a restart counts once the container runs again.
                       format: int64
                       type: integer
                     role:
+                      description: Either `init` or `sidecar`, as in the newest pod.
+                        A main container has none.
                       type: string
                     shortOfCpu:
+                      description: True if `p95` exceeds the CPU request.
                       type: boolean
                     shortOfMemory:
+                      description: True if `p95` exceeds the memory request, or if
+                        `max` is at 90 % of the limit.
                       type: boolean
                     unused:
+                      description: The request above `p95`, in all pods that have
+                        a node. An init container has none.
                       properties:
                         cpu:
+                          description: In millicores.
                           format: int64
                           type: integer
                         memory:
+                          description: In bytes.
                           format: int64
                           type: integer
+                      title: Amounts
                       type: object
                   required:
                   - name
                   - covered
+                  title: WorkloadContainer
                   type: object
                 type: array
               current:
+                description: True for the revision of the newest pod.
                 type: boolean
               first:
+                description: The first time in the period at which it had pods.
                 format: int64
                 type: integer
               last:
+                description: The last time in the period at which it had pods.
                 format: int64
                 type: integer
               limits:
+                description: The pod-level limits of the newest pod.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
               name:
+                description: The template's hash from the pods' labels or, as for
+                  Jobs, a hash of the images and resources. Guessed pods form a revision
+                  with an empty name.
                 type: string
               pods:
+                description: The number of pods that were running or pending at the
+                  end of the period.
                 format: int64
                 type: integer
               podsEnded:
+                description: The number of pods that finished or were deleted in the
+                  period.
                 format: int64
                 type: integer
               podsGuessed:
+                description: The number of further pods that no aggregator saw, and
+                  that were assigned by their names.
                 format: int64
                 type: integer
               previous:
+                description: The revision with which its containers are compared.
                 type: string
               requests:
+                description: The pod-level requests of the newest pod.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
               traffic:
+                description: The requests that it served. Only the last five revisions
+                  have it.
                 properties:
                   count:
+                    description: The number of requests.
                     format: int64
                     type: integer
                   cpuPerRequest:
+                    description: For a revision, the CPU time of all containers for
+                      one request, in seconds.
                     type: number
                   errorRatio:
+                    description: The share of the requests that failed through a fault
+                      of the server.
                     type: number
                   from:
+                    description: The start of the time that the figures cover.
                     format: int64
                     type: integer
                   mean:
+                    description: The mean duration, in seconds.
                     type: number
                   metric:
+                    description: The counter of the requests.
                     type: string
                   p95:
+                    description: The 95th percentile of the duration, in seconds.
                     type: number
                   p95Bound:
+                    description: Either `<` or `>`, if `p95` is only the lowest or
+                      the highest bound of the histogram.
                     type: string
                   perSecond:
+                    description: The rate of requests.
                     type: number
                   to:
+                    description: The end of that time.
                     format: int64
                     type: integer
                 required:
@@ -1873,39 +2485,57 @@ components:
                 - to
                 - count
                 - perSecond
+                title: Traffic
                 type: object
             required:
             - name
             - pods
             - containers
+            title: Revision
             type: object
           type: array
         revisionsNotListed:
+          description: The number of entries that `revisions` omits.
           format: int64
           type: integer
         traffic:
+          description: The requests that it served, if the path names a namespace
+            and its metrics are recognized.
           properties:
             count:
+              description: The number of requests.
               format: int64
               type: integer
             cpuPerRequest:
+              description: For a revision, the CPU time of all containers for one
+                request, in seconds.
               type: number
             errorRatio:
+              description: The share of the requests that failed through a fault of
+                the server.
               type: number
             from:
+              description: The start of the time that the figures cover.
               format: int64
               type: integer
             mean:
+              description: The mean duration, in seconds.
               type: number
             metric:
+              description: The counter of the requests.
               type: string
             p95:
+              description: The 95th percentile of the duration, in seconds.
               type: number
             p95Bound:
+              description: Either `<` or `>`, if `p95` is only the lowest or the highest
+                bound of the histogram.
               type: string
             perSecond:
+              description: The rate of requests.
               type: number
             to:
+              description: The end of that time.
               format: int64
               type: integer
           required:
@@ -1914,21 +2544,30 @@ components:
           - to
           - count
           - perSecond
+          title: Traffic
           type: object
         trafficCharts:
+          description: For a single workload, the PromQL of each chart and split.
           items:
             properties:
               by:
+                description: What the figure is split by. It is absent for the whole
+                  workload.
                 type: string
               ceiling:
                 type: number
               figure:
+                description: One of `rate`, `errors` and `p95`, or `mean` if the durations
+                  have no buckets.
                 type: string
               metric:
+                description: The metric that the query reads.
                 type: string
               query:
+                description: The query in PromQL.
                 type: string
               window:
+                description: The window of the query's rates, in seconds.
                 format: int64
                 type: integer
             required:
@@ -1936,13 +2575,17 @@ components:
             - metric
             - query
             - window
+            title: TrafficChart
             type: object
           type: array
         trafficNotes:
+          description: For a single workload, what its metrics do not show.
           items:
             type: string
           type: array
         verdict:
+          description: A comparison of the current revision with the previous one,
+            also in errors and latency.
           type: string
       required:
       - namespace
@@ -1950,84 +2593,124 @@ components:
       - name
       - pods
       - containers
+      title: Workload
       type: object
     Workloads:
+      description: The requests, limits and usage of workloads.
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
         namespaces:
+          description: The same totals for each namespace.
           items:
             properties:
               name:
+                description: The name of the namespace.
                 type: string
               requests:
+                description: The requests of all pods that have a node. The pods of
+                  a revision on one node count with the requests of the newest.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
               unused:
+                description: The part of these requests that is above `p95`.
                 properties:
                   cpu:
+                    description: In millicores.
                     format: int64
                     type: integer
                   memory:
+                    description: In bytes.
                     format: int64
                     type: integer
+                title: Amounts
                 type: object
             required:
             - name
             - requests
             - unused
+            title: NamespaceSum
             type: object
           type: array
         podsGuessed:
+          description: The number of pods that have samples, that no aggregator saw,
+            and whose names fit exactly one listed workload. They count towards it.
           format: int64
           type: integer
         podsUnassigned:
+          description: The number of other pods that have samples and that no aggregator
+            saw. They are left out.
           format: int64
           type: integer
         recommendationRule:
+          description: The rule by which recommendations are computed.
           type: string
         sum:
+          description: The totals of all workloads. `limit` and `q` do not affect
+            them.
           properties:
             allocatable:
+              description: The allocatable resources of the current nodes. They are
+                set for the whole cluster and a period that ends now, if the caller
+                may see nodes.
               properties:
                 cpu:
+                  description: In millicores.
                   format: int64
                   type: integer
                 memory:
+                  description: In bytes.
                   format: int64
                   type: integer
+              title: Amounts
               type: object
             requests:
+              description: The requests of all pods that have a node. The pods of
+                a revision on one node count with the requests of the newest.
               properties:
                 cpu:
+                  description: In millicores.
                   format: int64
                   type: integer
                 memory:
+                  description: In bytes.
                   format: int64
                   type: integer
+              title: Amounts
               type: object
             unused:
+              description: The part of these requests that is above `p95`.
               properties:
                 cpu:
+                  description: In millicores.
                   format: int64
                   type: integer
                 memory:
+                  description: In bytes.
                   format: int64
                   type: integer
+              title: Amounts
               type: object
           required:
           - requests
           - unused
+          title: Sum
           type: object
         throttlingUnknown:
+          description: The reason, if pods have a CPU limit and their throttling is
+            not fully known.
           type: string
         total:
+          description: The number of items before `limit` was applied.
           format: int64
           type: integer
         trafficFailed:
@@ -2035,16 +2718,20 @@ components:
             may succeed.
           type: boolean
         trafficWarnings:
+          description: What the figures in `traffic` lack. `coverage` and `partial`
+            do not concern them.
           items:
             type: string
           type: array
         workloads:
+          description: The workloads.
           items:
             $ref: '#/components/schemas/Workload'
           type: array
       required:
       - workloads
       - coverage
+      title: Workloads
       type: object
   securitySchemes:
     token:

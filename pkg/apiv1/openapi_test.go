@@ -177,7 +177,7 @@ func openAPI(t *testing.T) object {
 		"security": []object{{}, {"token": []string{}}},
 		"paths":    paths,
 		"components": object{
-			"parameters": shared, "schemas": schemas(t),
+			"parameters": shared, "schemas": describedSchemas(t),
 			"responses":       object{"Error": object{"description": "An error. http.md lists the codes and their statuses.", "content": content("Error")}},
 			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer", "description": "A Kubernetes token, on port 8443"}},
 		},
@@ -206,7 +206,7 @@ func schemas(t *testing.T) object {
 		return record(object{field: array(ref(item)), "total": number, "coverage": ref("Coverage")}, field, "coverage")
 	}
 	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
-	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
+	pods["properties"].(object)["stateError"] = text
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
 	workloads["properties"].(object)["trafficWarnings"] = array(text)
@@ -239,11 +239,11 @@ func schemas(t *testing.T) object {
 			"expected": number, "asked": number, "answered": number, "complete": typed("boolean"),
 			"missing": missing, "notListed": object{"type": "object", "additionalProperties": number},
 			"behind": missing, "behindNotListed": number, "gaps": missing, "gapsNotListed": number,
-			"gapPeriods":  array(record(object{"from": number, "to": number}, "from", "to")),
+			"gapPeriods":  array(titled("GapPeriod", record(object{"from": number, "to": number}, "from", "to"))),
 			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
 			"fromCopies": number, "lost": array(ref("Lost")), "lostNotListed": number, "lostNodes": number, "knownSince": number,
-			"unwatched": array(unwatched), "unwatchedNotListed": number,
-			"uncollected": array(uncollected), "uncollectedNotListed": number,
+			"unwatched": array(titled("Unwatched", unwatched)), "unwatchedNotListed": number,
+			"uncollected": array(titled("Uncollected", uncollected)), "uncollectedNotListed": number,
 		}, "expected", "asked", "answered", "complete", "missing"),
 		"Missing": record(object{
 			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "copyUntil": number, "error": text,
@@ -253,7 +253,7 @@ func schemas(t *testing.T) object {
 			"why":   object{"type": "string", "enum": []string{coverage.NoCopy, coverage.HoldersGone, coverage.PowerLoss, coverage.NoRoom, coverage.Expired, coverage.NoAgent, coverage.WrongClock}},
 			"error": object{"type": "string"},
 		}, "node", "from", "to", "why"),
-		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),
+		"Error": record(object{"error": titled("ErrorDetail", record(object{"code": text, "message": text}, "code", "message")), "coverage": ref("Coverage")}, "error"),
 	}
 }
 
@@ -310,7 +310,7 @@ func schemaOf(t reflect.Type) object {
 				required = append(required, name)
 			}
 		}
-		return record(fields, required...)
+		return titled(titleOf(t), record(fields, required...))
 	case reflect.String:
 		return typed("string")
 	case reflect.Bool:

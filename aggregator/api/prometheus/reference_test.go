@@ -19,7 +19,7 @@ const referenceIntro = `# PromQL's metrics
 
 You can query these metrics with [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
 A series has only the labels that apply to it: a pod's series has no container, for example.
-The metrics of a [source](../sources.md) need that source, unless they have an [approximation](promql.md).
+The metrics of a [source](../sources.md) need that source, unless they have an [approximation](#approximations).
 A histogram has the suffixes ` + "`_bucket`, `_count` and `_sum`" + `, and only the first has the label ` + "`le`" + `.
 `
 
@@ -83,5 +83,6 @@ func TestReferenceMetrics(t *testing.T) {
 	golden.Reference(t, "promql.md", referenceIntro+
 		"\n## Usage\n\nThese are named as in cAdvisor, the kubelet and node_exporter."+header+samples+
 		"\n## Kubernetes objects\n\nThese come from the API server. Most are named as in kube-state-metrics."+header+objects+
-		"\n## Recording rules\n\nThese are named as in kube-prometheus, and are computed when you query them."+header+recorded)
+		"\n## Recording rules\n\nThese are named as in kube-prometheus, and are computed when you query them."+header+recorded+
+		approximationSection(t))
 }

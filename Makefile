@@ -259,7 +259,8 @@ push: ## push the images of make release to IMAGE_PREFIX; needs skopeo
 	done
 
 reference: ## generate docs/reference from the code
-	$(GO) test -short -run '^TestReference' ./e2e/deps ./pkg/apiv1 ./pkg/state/kubemetrics ./aggregator/alert/rule ./aggregator/api/prometheus ./aggregator/kubectl-rollcall/kubectl -update
+	$(GO) test -short -run '^TestReference' ./e2e/deps ./pkg/apiv1 ./pkg/state/kubemetrics ./aggregator/alert/rule ./aggregator/api/prometheus ./aggregator/kubectl-rollcall/kubectl \
+		./aggregator/scrape/monitor ./manifests -update
 
 # protoc comes from the system (apt-get install protobuf-compiler), its Go
 # plugin from go.mod, so that code and runtime are of the same version.

@@ -17,7 +17,7 @@ import (
 
 const componentsIntro = `# Components
 
-Each folder in ` + "`manifests/components`" + ` is a kustomize component that you can add to an [installation](../install.md).
+Each folder in ` + "`manifests/components`" + ` is a kustomize component that you can add to an [installation](../kustomize.md).
 The [Helm values](chart.md) below its name install the same objects. With Helm, you can choose the names of Secrets and ConfigMaps.
 Set ` + "`takeOver`" + ` only to replace another provider of that API, which the component always does.
 `
@@ -60,7 +60,7 @@ func leadingComment(content string) string {
 		}
 		rest = strings.TrimPrefix(rest, " ")
 		if !strings.HasPrefix(rest, " ") {
-			rest = golden.Text(rest)
+			rest = golden.Linked(rest)
 		}
 		comment += rest
 	}

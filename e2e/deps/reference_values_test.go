@@ -35,7 +35,7 @@ func TestReferenceValues(t *testing.T) {
 			fields, _ := value.(map[string]any)
 			value = fields[key]
 		}
-		help := regexp.MustCompile(`docs/([\w-]+\.md(?:#[\w-]+)?)`).ReplaceAllString(golden.Text(comments[name]), "[$1](../$1)")
+		help := golden.Linked(comments[name])
 		fields, _ := value.(map[string]any)
 		group := len(fields) > 0 && !slices.Contains(wholeValues, path[len(path)-1])
 		if help == "" && (!group || len(path) == 1) {

@@ -51,7 +51,7 @@ func parameters() []parameter {
 		{"pod", "event problem", typed("string"), "cart", "Return only the events or problems of this pod. It needs a namespace."},
 		{"pods", "growth volume", typed("string"), "shop/cart-0,data/db-0", "Return the containers or the claims of these pods, at most " + strconv.Itoa(MaxTrendPods) + "."},
 		{"name", "event", typed("string"), "data-0", "Return only the events of the objects with this name, of any kind."},
-		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},
+		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](responses.md#event), separated by commas."},
 		{"workload", "pod event top problem", typed("string"), "Deployment/cart", "Return only the pods, events or problems of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
 		{"limit", "node pod workload event problem volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +

@@ -56,12 +56,16 @@ func TestReferenceAPI(t *testing.T) {
 	}
 	golden.Reference(t, "http.md", page)
 
-	page = "# Columns of /api/v1\n\nSelect columns with the parameter `metrics`. [The guide](columns.md) explains how they are measured.\n\n" +
+	measurement, err := os.ReadFile("testdata/measurement.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = "# Columns of /api/v1\n\nSelect columns with the parameter `metrics`.\n\n" +
 		golden.Header("column", "unit", "of", "meaning")
 	for _, c := range columns() {
 		page += golden.Row(golden.Code(c[0]), c[1], c[2], c[3])
 	}
-	golden.Reference(t, "columns.md", page)
+	golden.Reference(t, "columns.md", page+"\n## How they are measured\n\n"+string(measurement))
 }
 
 // request sends a request to a handler with all optional features.

@@ -246,7 +246,7 @@ An alert fires once its condition has held for the time under "for". It ends onc
 under "kept". Each has the annotations `+"`summary`, `description`, `action` and, with `--external-url`, a `link`"+` to the page.
 
 To change an alert, name it in `+"`--alert-disable`"+`, and copy its expression into a rule file. The copy lacks what
-[only built-in alerts do](../alerts-details.md#built-in-alerts).
+[only built-in alerts do](alerting.md#exceptions-of-built-in-alerts).
 
 `+golden.Header("alert", "severity", "for", "kept", "meaning")+table.String()+twinsSection()+details.String())
 }

@@ -1,5 +1,5 @@
 # Aggregators read the kubelets of nodes that cannot run the agent, such as Windows nodes,
-# Fargate and virtual kubelets. See docs/platforms.md.
+# Fargate and virtual kubelets. See docs/agentless.md.
 #
 # Aggregators get the right to read every kubelet's statistics. These nodes have only a short
 # history.

@@ -1,5 +1,5 @@
 # The component alerts, with the rules of PrometheusRule objects in addition. List only one of
-# the two. See docs/alerts.md.
+# the two. See docs/rules.md.
 #
 # Whoever may create a PrometheusRule can send messages to your receivers.
 apiVersion: kustomize.config.k8s.io/v1alpha1

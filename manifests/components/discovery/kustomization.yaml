@@ -1,4 +1,4 @@
-# Adds the labels by which Headlamp and Lens find a Prometheus: see docs/prometheus.md. They
+# Adds the labels by which Headlamp and Lens find a Prometheus: see docs/clients.md. They
 # are optional, because both might then prefer Rollcall to an existing Prometheus.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

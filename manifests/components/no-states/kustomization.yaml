@@ -1,5 +1,5 @@
 # Aggregators record no history of pods, workloads and events, and lose the rights to read them.
-# With metrics-api, they still watch Pods. See docs/install.md.
+# With metrics-api, they still watch Pods. See docs/states.md.
 #
 # Events, workloads, requests, limits and most kube_* series are then missing. With metrics-api, the
 # current states of pods remain. With kubectl, also delete the ClusterRole and the

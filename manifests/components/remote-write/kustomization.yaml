@@ -1,4 +1,4 @@
-# Agents send their samples to a store by Prometheus remote write: see docs/sinks.md. The
+# Agents send their samples to a store by Prometheus remote write: see docs/remote-write.md. The
 # Secret rollcall-remote-write has the URL and, optionally, credentials and limits for
 # backfill. Without the Secret, agents send nothing.
 #

@@ -1,6 +1,6 @@
 # The components scrape and two-weeks in one, because kustomize cannot add up their disk budgets.
 # List neither of them with it. Agents use up to 16 GiB of disk space on each node. Add the component
-# persistent too, or each update moves all of it. See docs/settings.md.
+# persistent too, or each update moves all of it. See docs/retention.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

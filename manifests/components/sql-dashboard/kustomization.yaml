@@ -1,4 +1,4 @@
-# A Grafana data source and dashboard for the SQL sink: see docs/sinks.md. The sidecars of
+# A Grafana data source and dashboard for the SQL sink: see docs/sql.md. The sidecars of
 # Grafana's chart and of kube-prometheus-stack load them by their labels.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -1,4 +1,4 @@
-# Aggregators write samples to MariaDB or MySQL: see docs/sinks.md. The Secret
+# Aggregators write samples to MariaDB or MySQL: see docs/sql.md. The Secret
 # rollcall-database has the address and credentials. Aggregators do not start without it.
 #
 # There is no egress policy for the database. It would block all other egress, including

@@ -1,5 +1,5 @@
 # Agents keep 14 days of history instead of one, and use up to 5.5 GiB of disk space on each node.
-# Add the component persistent too, or each update moves all of it. See docs/settings.md.
+# Add the component persistent too, or each update moves all of it. See docs/retention.md.
 #
 # With scraping, list scrape-two-weeks instead.
 apiVersion: kustomize.config.k8s.io/v1alpha1

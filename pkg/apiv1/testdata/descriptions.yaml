@@ -365,6 +365,7 @@
     metric: The metric that the query reads.
     query: The query in PromQL.
     window: The window of the query's rates, in seconds.
+    ceiling: The highest bound of the histogram, in seconds. A quantile with this value may be any higher one.
 
 - title: Sum
   about: The totals of all workloads.

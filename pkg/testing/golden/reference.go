@@ -3,6 +3,7 @@ package golden
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -60,3 +61,8 @@ func Code(words ...string) string {
 
 // Text escapes the characters of plain text that Markdown would interpret.
 func Text(s string) string { return strings.NewReplacer("*", `\*`, "<", `\<`).Replace(s) }
+
+// Linked is like [Text], and turns the paths of the manual's pages into links from the reference.
+func Linked(text string) string {
+	return regexp.MustCompile(`docs/([\w-]+\.md(?:#[\w-]+)?)`).ReplaceAllString(Text(text), "[$1](../$1)")
+}

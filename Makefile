@@ -170,12 +170,13 @@ test-long: ## run the other tests whose names end in _Slow
 # TestIncident runs alone. It compares scrapes with those of Prometheus, and both time out on a starved API server.
 CLUSTER_TESTS      := TestIncident TestRollcall TestMetricsAPI TestAlerts TestRecipes
 RARE_CLUSTER_TESTS := TestHelm TestChart TestSmallRecipe TestLongRetention TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
+UPDATE_TESTS       := TestUpdateFromRelease TestUpdateWithHostPath
 IN_LANES            = $(MAKE) --no-print-directory --keep-going -j $(CLUSTERS)
 test-cluster: ## run the main tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
 	@+$(IN_LANES) TestIncident; status=$$?; \
 		$(IN_LANES) $(filter-out TestIncident, $(CLUSTER_TESTS)) test-cluster-others && exit $$status
-.PHONY: $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) test-cluster-others
-$(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS):
+.PHONY: $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) $(UPDATE_TESTS) test-cluster-others
+$(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) $(UPDATE_TESTS):
 	cd e2e/cluster && $(TEST) -count=1 -run '^$@$$' .
 test-cluster-others:
 	cd e2e/cluster && $(TEST) -count=1 -skip '^($(shell echo TestSmoke $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) | tr ' ' '|'))$$' ./...
@@ -231,7 +232,7 @@ test-reproducible: release ## build a release twice, and compare the checksums
 test-update: ## run LAST_RELEASE on a real cluster for SOAK (1h), then update it and roll back, as root
 	rm -rf bin/last-release && mkdir -p bin/last-release
 	git archive $(LAST_RELEASE) | tar --extract --directory bin/last-release
-	cd e2e/cluster && ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/last-release $(SOAK_TEST) -run '^TestUpdateFromRelease$$' .
+	@+ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/last-release $(IN_LANES) TEST_TIMEOUT=0 $(UPDATE_TESTS)
 
 bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for about two hours
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)

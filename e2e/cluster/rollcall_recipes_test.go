@@ -162,7 +162,7 @@ func TestSmallRecipe(t *testing.T) {
 	u.rollOut()
 	hook := startWebhook(t, "direct", "19001")
 	u.addReceiver(hook)
-	before := u.takeSnapshot(began, "rollout")
+	before := u.takeSnapshot(began, snapshotQueries, "rollout")
 
 	// A graceful shutdown ends the pods, and new ones replace them after the boot.
 	u.kubectl(nil, "delete", "pods", "--namespace", rollcall, "--all")

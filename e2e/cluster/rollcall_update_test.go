@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,9 +18,13 @@ func updateImages(checkout string) build.Choice {
 	return build.Choice{Clients: true, Tags: []string{oldTag, newTag}, Checkouts: map[string]string{oldTag: checkout}}
 }
 
-// TestUpdateFromRelease lets the last release collect samples, sources and states for ROLLCALL_SOAK. That history
-// must be the same after an update, and after a rollback. So must the history between the two.
-func TestUpdateFromRelease(t *testing.T) {
+func TestUpdateFromRelease(t *testing.T) { updateFromRelease(t, "emptyDir") }
+
+func TestUpdateWithHostPath(t *testing.T) { updateFromRelease(t, "hostPath") }
+
+// updateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history must be the
+// same after an update, and after a rollback, both by the manual. So must the history between the two.
+func updateFromRelease(t *testing.T, volume string) {
 	checkout := os.Getenv(lastReleaseVariable)
 	if checkout == "" {
 		t.Skip("make test-update runs this")
@@ -34,13 +39,15 @@ func TestUpdateFromRelease(t *testing.T) {
 	u.kubectl([]byte(u.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
 	u.kubectl(nil, "rollout", "status", "--namespace", "shop", "daemonset/cart", "--timeout=5m")
 	u.kubectl(nil, "taint", "node", departing.Name, "departing=true:NoSchedule")
+	// Releases differ in when they end the scraped series of a dead node.
+	u.kubectl(nil, "delete", "pods", "--namespace", "kube-system", "--selector", "k8s-app=kube-dns", "--field-selector", "spec.nodeName="+departing.Name)
 	hook := startWebhook(t, "direct", "19001")
 	u.kubectl(nil, "create", "namespace", rollcall)
 	u.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+hook.url)
 
 	values := " --values " + u.manifests() + "/../e2e/cluster/testdata/update-values.yaml"
 	const wait = " --namespace rollcall --wait --timeout 5m"
-	u.must("helm install rollcall " + checkout + "/manifests/chart" + wait + values + " --set image.tag=" + oldTag)
+	u.must("helm install rollcall " + checkout + "/manifests/chart" + wait + values + " --set image.tag=" + oldTag + ",persistence.type=" + volume)
 	u.service = u.address()
 	began := time.Now()
 	time.Sleep(duration / 2)
@@ -52,19 +59,26 @@ func TestUpdateFromRelease(t *testing.T) {
 	u.kubectl(nil, "wait", "--for=condition=Ready=Unknown", "node/"+departing.Name, "--timeout=5m")
 	u.kubectl(nil, "delete", "node", departing.Name)
 	time.Sleep(time.Until(began.Add(duration)))
-	old := u.takeSnapshot(began, "rollout", "oom_kill", "node_lost", "node_deleted")
+	queries := slices.Concat(snapshotQueries, []string{`scrape_duration_seconds{job="coredns"}`})
+	old := u.takeSnapshot(began, queries, "rollout", "oom_kill", "node_lost", "node_deleted")
 
-	// During this rollout, new aggregators send scrape targets to the release's agents.
-	u.helmUpgrade(values + " --set scrape.enabled=true,image.tag=" + newTag)
+	chart := []string{"dist/rollcall-0.2.0.tgz", u.manifests() + "/chart --set image.tag=" + newTag, "REVISION", "1"}
+	u.document("docs/update.md", chart...).run("", 0)
 	updated := time.Now()
 	u.shop("set", "image", "deployment/idle", "*=rollcall.test/workload:3")
 	old.check(u.fleet, "after the update")
 	u.hasSeries(`up{job="coredns"} == 1`)
 	u.prints("kubectl top pods --namespace shop", "cart")
-	between := u.takeSnapshot(updated, "rollout")
+	between := u.takeSnapshot(updated, queries, "rollout")
 	old.check(u.fleet, "before the rollback")
 
-	u.must("helm rollback rollcall" + wait)
+	time.Sleep(time.Until(updated.Truncate(blockLength).Add(blockLength + slot))) // Only a closed block has the new format.
+	changelog := u.document("CHANGELOG.md", chart...)
+	if volume == "hostPath" {
+		changelog.run("From ddd9cfb", 0)
+		old.check(u.fleet, "in the earlier format")
+	}
+	changelog.run("From ddd9cfb", 1)
 	old.check(u.fleet, "after the rollback")
 	between.check(u.fleet, "after the rollback")
 	u.prints("kubectl top pods --namespace shop", "cart")

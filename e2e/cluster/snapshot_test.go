@@ -28,7 +28,7 @@ type snapshot map[string][]string
 
 // takeSnapshot records the period from start until two minutes later or until now, whichever is longer.
 // The period must have events of the given types.
-func (f *fleet) takeSnapshot(start time.Time, events ...string) snapshot {
+func (f *fleet) takeSnapshot(start time.Time, queries []string, events ...string) snapshot {
 	f.Helper()
 	start = start.Truncate(slot).Add(slot)
 	// The kubelet's metrics are read once a minute.
@@ -39,7 +39,7 @@ func (f *fleet) takeSnapshot(start time.Time, events ...string) snapshot {
 
 	period := fmt.Sprintf("start=%d&end=%d", start.Unix(), end.Unix())
 	paths := []string{"/api/v1/node?" + period}
-	for _, query := range snapshotQueries {
+	for _, query := range queries {
 		paths = append(paths, "/api/v1/query_range?step=15&"+period+"&query="+url.QueryEscape(query))
 	}
 	for _, kind := range events {

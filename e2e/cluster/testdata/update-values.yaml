@@ -1,7 +1,8 @@
-# The values of TestUpdateFromRelease. The history is in an emptyDir, so each update moves it between agents.
+# The values of updateFromRelease.
 image: {registry: rollcall.test}
 metricsApi: {enabled: true}
 sources: {host: true, kubeletMetrics: true}
+scrape: {enabled: true}
 alerts:
   secret: rollcall-notify
   rules:

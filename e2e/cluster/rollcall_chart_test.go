@@ -259,7 +259,7 @@ func (i *installer) besideMetricsServer() {
 
 	d.run("3. Switch", 0)
 	if i.apply == "" {
-		d.run("5. Make it last", 0)
+		d.run("5. Make it permanent", 0)
 	} else {
 		i.must(i.upgrade(i.chart, "metricsApi.apiService.create=true"))
 	}

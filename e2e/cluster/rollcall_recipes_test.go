@@ -118,7 +118,7 @@ func (u *usage) switchToReplaceRecipe() {
 		return err
 	})
 	d.run("3. Switch", 0)
-	d.run("5. Make it last", 0)
+	d.run("5. Make it permanent", 0)
 	d.run("6. Remove", 0)
 	u.servesTop(serviceOfRollcall)
 	if got := direct.named("ClusterHasPods"); len(got) > 0 {

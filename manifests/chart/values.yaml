@@ -364,7 +364,7 @@ dashboard: &dashboard
   - kubernetes-dashboard-api
   - kubernetes-dashboard
   # The address ranges that may reach the forwarders, such as [10.0.0.0/28]. They must include the
-  # API server's. Default: all
+  # API server's. This needs networkPolicy.enabled. Default: all
   allowedCIDRs: []
 
 # Scraping by Prometheus.

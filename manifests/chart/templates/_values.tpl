@@ -30,6 +30,9 @@ lacked are missing too, so templates must accept nil for every key.
     {{- $_ := set $.Values.sources $key $default }}
   {{- end }}
 {{- end }}
+{{- if kindIs "invalid" .Values.prometheus.podMonitor.usage }}
+  {{- $_ := set .Values.prometheus.podMonitor "usage" true }}
+{{- end }}
 {{- $_ := set .Values "states" (.Values.states | default dict) }}
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}

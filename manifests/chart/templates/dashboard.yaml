@@ -203,7 +203,8 @@ spec:
     - port: 8000
       protocol: TCP
 ---
-# Allows all sources to reach forwarders, even in a namespace that denies ingress by
+# Unless dashboard.allowedCIDRs is set, this allows all sources to reach forwarders,
+# even in a namespace that denies ingress by
 # default. The client is the API server, and no rule matches its address in every cluster.
 # docs/dashboard.md describes what this exposes and how to restrict it.
 apiVersion: networking.k8s.io/v1

@@ -40,7 +40,7 @@ spec:
   podMetricsEndpoints:
   - port: metrics
     interval: {{ .Values.prometheus.podMonitor.interval }}
-{{- if ne (toString .Values.prometheus.podMonitor.usage) "false" }}{{/* --reuse-values may lack it. */}}
+{{- if .Values.prometheus.podMonitor.usage }}
 ---
 # The usage of nodes, pods and containers, named as in the kubelet's /metrics/resource and
 # /metrics/cadvisor: see docs/beside-prometheus.md.

@@ -192,7 +192,7 @@ components:
         - max
         type: string
     top-by:
-      description: The [statistic](../api.md#rankings) to sort by.
+      description: The [statistic](responses.md) to sort by.
       example: peak
       in: query
       name: by
@@ -224,8 +224,7 @@ components:
       schema:
         type: string
     top-p95:
-      description: What the [percentile of a namespace or workload](../api.md#rankings)
-        is computed from.
+      description: What the percentile of a namespace or workload is computed from.
       example: means
       in: query
       name: p95
@@ -248,7 +247,7 @@ components:
         - name
         type: string
     type:
-      description: Return only the events of these [types](../states.md#events), separated
+      description: Return only the events of these [types](responses.md#event), separated
         by commas.
       example: oom_kill,rollout
       in: query
@@ -2555,6 +2554,8 @@ components:
                   workload.
                 type: string
               ceiling:
+                description: The highest bound of the histogram, in seconds. A quantile
+                  with this value may be any higher one.
                 type: number
               figure:
                 description: One of `rate`, `errors` and `p95`, or `mean` if the durations

@@ -62,8 +62,8 @@ func parameters() []parameter {
 			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, growth and volumes, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
-		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](../api.md#rankings) to sort by."},
-		{"p95", "top", oneOf("slots", "means"), "means", "What the [percentile of a namespace or workload](../api.md#rankings) is computed from."},
+		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](responses.md) to sort by."},
+		{"p95", "top", oneOf("slots", "means"), "means", "What the percentile of a namespace or workload is computed from."},
 		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
 		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},

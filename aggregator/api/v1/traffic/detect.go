@@ -82,6 +82,9 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 			continue
 		}
 		during := present.trim(p, isOwn)
+		if during.Empty() {
+			continue
+		}
 		if byPeriod[during] == nil {
 			r.withoutLacks(func() { byPeriod[during] = r.tallies(ctx, f, only, during, 1)[0] })
 		}

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -31,15 +32,20 @@ func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p pe
 }
 
 // trim returns the period without the time before the first series of some owners, as just after their creation.
+// It is empty if less than minLength remains, because some pods then have too few scrapes to count.
 func (s presence) trim(p period.Period, isSelected func(owner string) bool) period.Period {
-	first := p.To
+	var starts []int64
 	for owner, seen := range s {
 		if isSelected(owner) {
-			first = min(first, seen.From)
+			starts = append(starts, seen.From)
 		}
 	}
-	if first < p.To {
-		p.From = first
+	if len(starts) == 0 || slices.Min(starts) == p.From {
+		return p
+	}
+	p.From = slices.Min(starts)
+	if lengthOf(p) < minLength {
+		return period.Period{}
 	}
 	return p
 }

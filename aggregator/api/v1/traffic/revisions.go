@@ -110,6 +110,9 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 		return
 	}
 	c.sampled = r.presenceIn(ctx, c.feed, c.workload, p).trim(p, c.has)
+	if c.sampled.Empty() {
+		return
+	}
 	t := r.tallies(ctx, c.feed, c.workload, c.sampled, 1)[0]
 	own := t.of(c.has)
 	if len(own) == 0 {

@@ -230,7 +230,10 @@ func TestUnknownFiguresAreExplained(t *testing.T) {
 func TestRateOfNewWorkload(t *testing.T) {
 	t.Parallel()
 	m := &memory{t: t}
-	m.add(`http_requests_total{code="200", `+ofWeb+`}`, hour-110, hour, steady(1))
+	m.add(`http_requests_total{code="200", `+ofWeb+`}`, hour-170, hour, steady(1))
+	if early := m.result(hour-100, deployment("web")).Workloads[0]; early.Traffic != nil || len(early.TrafficNotes) != 1 {
+		t.Errorf("after 70 s, got %s and %q, want only a note", figuresOf(early.Traffic), early.TrafficNotes)
+	}
 	if got := figuresOf(m.result(hour, deployment("web"), deployment("db")).Workloads[0].Traffic); !strings.HasPrefix(got, "rate 1,") {
 		t.Errorf("got %s", got)
 	}

@@ -116,7 +116,7 @@ func (c coverage) checkAbsent(kind, name string) error {
 	if c.mayHide() {
 		return nil
 	}
-	return absentError(fmt.Sprintf("there is no %s %s in that period; omit the name to list all", kind, name))
+	return absentError(fmt.Sprintf("there is no %s %s in that period; kubectl rollcall top %[1]ss lists all", kind, name))
 }
 
 // empty returns the remark about a selection without data.

@@ -162,5 +162,5 @@ func (r *revisions) patch() ([]byte, error) {
 	if r.Sum == nil {
 		return nil, errOutdated
 	}
-	return nil, fmt.Errorf("there is no recommendation for a patch; try a period longer than %s", r.Since)
+	return nil, fmt.Errorf("there is no recommendation for a patch; it needs an hour of usage with the current image within the period of %s", r.Since)
 }

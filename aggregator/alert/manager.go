@@ -62,6 +62,8 @@ type Env struct {
 	Companion Companion
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
+	// TookOver reports whether the aggregator has another's states of objects from before its own start. It may be nil.
+	TookOver func() bool
 	// Delay is how long after its time an evaluation runs. All samples up to that time must have
 	// been collected by then, so that aggregators get the same result.
 	Delay time.Duration

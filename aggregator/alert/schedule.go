@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
@@ -45,13 +46,26 @@ type job struct {
 	at time.Time
 }
 
+// startOf returns the earliest time for which a rule is evaluated.
+//
+// In a rolling update, the last old aggregator may stop before the evaluation that was waiting for [Env.Delay]. The built-in
+// rules without "for" report events that only this evaluation may see, so its successor runs it.
+func (m *Manager) startOf(r *scheduled) time.Time {
+	tookOver := m.env.TookOver != nil && m.env.TookOver()
+	mayBeReplaced := m.cfg.Twins == TwinsStack && rule.StackTwinOf(r.rule.Alert) != "" // Its twin may not be loaded yet.
+	if tookOver && r.reportsEvents() && !r.needs.journal && !mayBeReplaced {
+		return m.started.Add(-m.env.Delay)
+	}
+	return m.started
+}
+
 // due returns the evaluations to run. If several of one rule have passed, only the last one runs.
 func (m *Manager) due(now time.Time) (jobs []job) {
 	for _, g := range m.groups {
 		t := align(now, g.Interval)
 		for _, r := range g.rules {
 			last := r.status.Evaluated
-			if !t.After(last) || t.Before(m.started) || t.Before(r.notBefore) || r.needs == notAnalyzed {
+			if !t.After(last) || t.Before(m.startOf(r)) || t.Before(r.notBefore) || r.needs == notAnalyzed {
 				continue
 			}
 			if !last.IsZero() && t.Sub(last) > g.Interval && r.rule.Alert != "" {

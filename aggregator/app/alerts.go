@@ -56,7 +56,7 @@ func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Poli
 	return s
 }
 
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, ready func() error) (alerting, error) {
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, handover *changelog.Handover, ready func() error) (alerting, error) {
 	if rules == nil {
 		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
 		return alerting{}, nil
@@ -68,7 +68,8 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	leaks := new(trends.LeakSearch)
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks,
+		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	a.restored = manager.Restored

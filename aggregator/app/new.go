@@ -152,11 +152,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	evaluator := promql.New(cfg.PromQL, all, log)
 	a.evaluator = evaluator
-	ready := new(obs.Probes)
-	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, func() error { return errors.Join(members.search.err(), inv.Ready(), ready.Err()) })
-	if err != nil {
-		return err
-	}
 
 	// The placement of copies, the delivery of change logs to agents, and their handover between aggregators.
 	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
@@ -168,6 +163,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	limits := forecast.New(forecast.Config{
 		Inventory: inv, Copies: cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: changes.archive.FileBytes, Memory: recorder.Fill,
 	})
+
+	ready := new(obs.Probes)
+	canQuery := func() error { return errors.Join(members.search.err(), inv.Ready(), ready.Err()) }
+	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, changes.handover, canQuery)
+	if err != nil {
+		return err
+	}
 
 	// The protocols. The open routes have no authentication. The callers' routes return only the
 	// data that the authenticated caller may see.

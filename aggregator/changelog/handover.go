@@ -91,6 +91,13 @@ func (h *Handover) Ready() error {
 	return errors.New("the change logs of another aggregator are being fetched")
 }
 
+// TookOver reports whether the memory of another aggregator has been merged.
+func (h *Handover) TookOver() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.status.From != ""
+}
+
 // peers returns the aggregators that may serve their memory, oldest first.
 func (h *Handover) peers() ([]roster.Member, error) {
 	if h.cfg.Recorder.Off() {

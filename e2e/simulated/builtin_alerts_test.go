@@ -163,6 +163,29 @@ func TestBuiltinAlertsEndWithTheirCause(t *testing.T) {
 	})
 }
 
+// Only the evaluation at 600 s can see the kill. It is due at 630 s, when all aggregators have been replaced.
+func TestKillIsReportedAcrossARollingUpdate(t *testing.T) {
+	t.Parallel()
+	withStory(t, 0, func(c *churn) {
+		receiver := c.startAlertmanager()
+		c.replaceAggregatorsInTurn()
+		victim := c.launch("node-1", ownedBy("victim", "ReplicaSet", "web-2"), "64Mi")
+		c.advance(550)
+		c.edit("shop/victim", killForMemory)
+		c.advance(570)
+		victim.end()
+		c.forget("shop/victim")
+		c.advance(605)
+		c.replaceAggregatorsInTurn()
+		c.advance(700)
+		receiver.mu.Lock()
+		defer receiver.mu.Unlock()
+		if want := "victim firing since 00:10"; !slices.Contains(receiver.changes, want) {
+			c.t.Errorf("the receiver has seen %q, want %q", receiver.changes, want)
+		}
+	})
+}
+
 // A dead node must not leave the query of its own alert incomplete, because that could keep the alert from starting.
 func TestNodeNotReadyNeedsNoAgent(t *testing.T) {
 	t.Parallel()

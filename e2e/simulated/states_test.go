@@ -39,11 +39,7 @@ func withStory(t *testing.T, lacks roster.Capabilities, test func(c *churn)) {
 		c.set(&core.Pod{ObjectMeta: ownedBy(pendingPod, "ReplicaSet", "web-1"), Status: core.PodStatus{Phase: core.PodPending}})
 		for range 8 {
 			c.wait(20 * time.Second)
-			c.edit("shop/"+oldPod, func(p *core.Pod) {
-				s := &p.Status.ContainerStatuses[0]
-				s.LastTerminationState.Terminated = &core.ContainerStateTerminated{Reason: state.OOMKilled, ExitCode: 137, StartedAt: s.State.Running.StartedAt, FinishedAt: metav1.Now()}
-				s.RestartCount, s.State.Running.StartedAt = s.RestartCount+1, metav1.Now()
-			})
+			c.edit("shop/"+oldPod, killForMemory)
 		}
 		c.advance(260)
 		c.create(&apps.ReplicaSet{ObjectMeta: ownedBy("web-2", "Deployment", "web")})
@@ -71,6 +67,14 @@ func withStory(t *testing.T, lacks roster.Capabilities, test func(c *churn)) {
 			n.start()
 		}
 	})
+}
+
+// killForMemory restarts a pod's container after an OOM kill.
+func killForMemory(p *core.Pod) {
+	s := &p.Status.ContainerStatuses[0]
+	s.LastTerminationState.Terminated = &core.ContainerStateTerminated{Reason: state.OOMKilled, ExitCode: 137, StartedAt: s.State.Running.StartedAt, FinishedAt: metav1.Now()}
+	s.RestartCount++
+	s.State.Running.StartedAt = metav1.Now()
 }
 
 func ownedBy(name, kind, owner string) metav1.ObjectMeta {

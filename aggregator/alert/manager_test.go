@@ -247,6 +247,26 @@ func TestNamespaces(t *testing.T) {
 	})
 }
 
+func TestRulesOfATrustedNamespace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := &fixedRules{groups: []rule.Group{
+			{Name: "g", Source: rule.FromObject, Origin: "PrometheusRule/ingress/load", Rules: []rule.Rule{{Alert: "Load", Expr: "up"}}},
+		}}
+		m, _ := start(t, Config{}, Env{Evaluator: constant("namespace=shop"), Rules: rules}, new(inbox))
+		after(0)
+		for namespace, want := range map[string]string{"ingress": "Load(up) has 0", "shop": "Load() has 1", "bank": ""} {
+			got := ""
+			for _, g := range m.Groups(func(n string) bool { return n == namespace }) {
+				r := g.Rules[0]
+				got += fmt.Sprintf("%s(%s) has %d", r.Name(), r.Expr, len(r.Alerts))
+			}
+			if got != want {
+				t.Errorf("%s sees %q, want %q", namespace, got, want)
+			}
+		}
+	})
+}
+
 func TestTemplates(t *testing.T) {
 	for text, want := range map[string]string{
 		`{{$labels.pod}} {{$value | humanizePercentage}} {{$externalLabels.cluster}}`: "p 100% prod",

@@ -81,7 +81,7 @@ func (v *view) count(state State) (n int) {
 
 // Groups returns the groups that a caller may see. The result must not be modified.
 //
-// A caller who may not see the whole cluster gets the groups of its namespaces, and the built-in rules
+// A caller who may not see the whole cluster gets the rules of its namespaces and the built-in ones,
 // with the alerts of its namespaces. Of other rules, it gets only those alerts and the rule's name.
 func (m *Manager) Groups(visible Visible) []GroupStatus {
 	if m == nil {
@@ -105,27 +105,32 @@ func (m *Manager) Groups(visible Visible) []GroupStatus {
 
 // narrow returns the part of a group without a namespace that concerns the visible namespaces.
 func narrow(g GroupStatus, visible Visible) GroupStatus {
-	rules, public := g.Rules, g.Source == rule.FromBuiltin
+	builtin := g.Source == rule.FromBuiltin
+	home := rule.ObjectNamespace(g.Source, g.Origin)
+	readable := builtin || home != "" && visible(home)
+	rules := g.Rules
 	g.Rules = nil
 	for _, r := range rules {
 		var alerts []Alert
 		for _, a := range r.Alerts {
 			if namespace := a.Namespace(); namespace != "" && visible(namespace) {
-				if !public {
+				if !readable {
 					a.Expr = ""
 				}
 				alerts = append(alerts, a)
 			}
 		}
 		r.setAlerts(alerts)
-		if r.Health == Failing || !public && r.Error != "" { // An error may quote series of any namespace.
-			r.Error, r.Missing = "only a caller who may see the whole cluster may see the cause", nil
+		if r.Health == Failing || !builtin && r.Error != "" { // An error may quote series of any namespace.
+			r.Error, r.Missing = "only the list of rules for the whole cluster shows the cause", nil
 		}
-		if !public {
+		if !builtin {
+			r.Hints = "" // It quotes the expression, and describes the targets of any namespace.
+		}
+		if !readable {
 			r.Rule = rule.Rule{Alert: r.Alert, For: r.For, KeepFiringFor: r.KeepFiringFor}
-			r.Hints = "" // It quotes the expression.
 		}
-		if public || len(alerts) > 0 {
+		if readable || len(alerts) > 0 {
 			g.Rules = append(g.Rules, r)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -18,6 +19,15 @@ type Object struct {
 }
 
 func (o Object) origin() string { return objectKind + "/" + o.Namespace + "/" + o.Name }
+
+// ObjectNamespace returns the namespace of a group's PrometheusRule, even if that is trusted. It is empty for other sources.
+func ObjectNamespace(source Source, origin string) string {
+	if source != FromObject {
+		return ""
+	}
+	namespace, _, _ := strings.Cut(strings.TrimPrefix(origin, objectKind+"/"), "/")
+	return namespace
+}
 
 // objects holds what the watch has reported.
 type objects struct {

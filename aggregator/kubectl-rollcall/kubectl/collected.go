@@ -62,11 +62,16 @@ type measure struct {
 	set   func(a *activity, value *float64)
 }
 
-func (d *collected) readContainers(ctx context.Context, c *client.Client, namespace, pod string, p period) {
-	increase := func(metric, more string) string {
-		return fmt.Sprintf(`sum by (container) (increase(%s{namespace=%q, pod=%q, container!=""%s}[%s]))`, metric, namespace, pod, more, seconds(p.since))
+// readContainers reads those of a pod. node may be empty.
+func (d *collected) readContainers(ctx context.Context, c *client.Client, namespace, pod, node string, p period) {
+	matchers := fmt.Sprintf(`namespace=%q, pod=%q, container!=""`, namespace, pod)
+	if node != "" {
+		matchers += fmt.Sprintf(", node=%q", node)
 	}
-	d.read(ctx, c, p.end, "container", "CPU throttling or disk I/O", "the source cadvisor (component kubelet-metrics)", []measure{
+	increase := func(metric, more string) string {
+		return fmt.Sprintf(`sum by (container) (increase(%s{%s%s}[%s]))`, metric, matchers, more, seconds(p.since))
+	}
+	d.read(ctx, c, p.end, "container", "CPU throttling or disk I/O", []measure{
 		{increase("container_cpu_cfs_throttled_periods_total", "") + " / " + increase("container_cpu_cfs_periods_total", ""), func(a *activity, v *float64) { a.Throttled = v }},
 		{increase("container_fs_reads_bytes_total", ", "+physical), func(a *activity, v *float64) { a.Read = v }},
 		{increase("container_fs_writes_bytes_total", ", "+physical), func(a *activity, v *float64) { a.Written = v }},
@@ -77,15 +82,16 @@ func (d *collected) readDisks(ctx context.Context, c *client.Client, node string
 	of := func(function, metric string) string {
 		return fmt.Sprintf(`sum by (device) (%s(%s{node=%q, %s}[%s]))`, function, metric, node, physical, seconds(p.since))
 	}
-	d.read(ctx, c, p.end, "device", "disk I/O", "the source proc", []measure{
+	d.read(ctx, c, p.end, "device", "disk I/O", []measure{
 		{of("increase", "node_disk_read_bytes_total"), func(a *activity, v *float64) { a.Read = v }},
 		{of("increase", "node_disk_written_bytes_total"), func(a *activity, v *float64) { a.Written = v }},
 		{of("rate", "node_disk_io_time_seconds_total"), func(a *activity, v *float64) { a.Busy = v }},
 	})
+	d.noteIfEmpty("No data on disk I/O in this period from the source proc.")
 }
 
-// read runs queries whose series are named by a label. subject and source are for the note.
-func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, label, subject, source string, measures []measure) {
+// read runs queries whose series are named by a label. subject is for the note.
+func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, label, subject string, measures []measure) {
 	d.Activity = map[string]*activity{}
 	var lacks string
 	for _, m := range measures {
@@ -107,8 +113,13 @@ func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, la
 		d.ActivityNote = fmt.Sprintf("Some data on %s is missing: %s.", subject, lacks)
 	case lacks != "":
 		d.ActivityNote = fmt.Sprintf("No data on %s: %s.", subject, whereAndWhen.ReplaceAllString(lacks, ""))
-	case len(d.Activity) == 0:
-		d.ActivityNote = fmt.Sprintf("No data on %s in this period from %s.", subject, source)
+	}
+}
+
+// noteIfEmpty sets the note if there is neither data nor a known reason for that.
+func (d *collected) noteIfEmpty(note string) {
+	if len(d.Activity) == 0 && d.ActivityNote == "" {
+		d.ActivityNote = note
 	}
 }
 

@@ -81,16 +81,22 @@ func (c coverage) all() client.Coverage { return merge(c.current, c.history) }
 // that lacks the names of some nodes.
 func (c coverage) ofNodes(names []string) coverage {
 	other := func(m client.Missing) bool { return !slices.Contains(names, m.Node) }
+	elsewhere := func(a covered.Absence) bool { return isNode(a.Node) && !slices.Contains(names, a.Node) }
 	for _, part := range []*client.Coverage{&c.current, &c.history} {
 		if len(part.NotListed)+part.BehindNotListed+part.GapsNotListed == 0 {
 			part.Missing = slices.DeleteFunc(slices.Clone(part.Missing), other)
 			part.Behind = slices.DeleteFunc(slices.Clone(part.Behind), other)
 			part.Gaps = slices.DeleteFunc(slices.Clone(part.Gaps), other)
-			part.Expected = min(part.Expected, len(names))
+			if part.LostNotListed == 0 {
+				part.Expected = min(part.Expected, len(names))
+			}
 		}
 		if part.LostNotListed == 0 {
-			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l covered.Absence) bool { return isNode(l.Node) && !slices.Contains(names, l.Node) })
+			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), elsewhere)
 			part.LostNodes = len(lostNodes(part.Lost))
+		}
+		if part.UnwatchedNotListed == 0 {
+			part.Unwatched = slices.DeleteFunc(slices.Clone(part.Unwatched), elsewhere)
 		}
 	}
 	return c

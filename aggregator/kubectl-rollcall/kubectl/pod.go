@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // newPod returns the command that shows the containers, the state and the events of a pod.
@@ -60,6 +61,24 @@ type podState struct {
 	apiv1.PodState
 	Node       string            `json:"node,omitempty"`
 	Containers []apiv1.Container `json:"containers"`
+}
+
+// onlyNodeSince returns the pod's node, or "" if another pod of its name may have run elsewhere since a time. s may be nil.
+func (s *podState) onlyNodeSince(start time.Time) string {
+	if s == nil {
+		return ""
+	}
+	withRandomNames := []state.Kind{state.KindDeployment, state.KindReplicaSet, state.KindDaemonSet, state.KindJob, state.KindCronJob}
+	existedThroughout := s.Created != 0 && s.Created <= start.Unix() && s.Ended == 0
+	if existedThroughout || slices.Contains(withRandomNames, s.Workload.Kind) {
+		return s.Node
+	}
+	return ""
+}
+
+// mayBeThrottled reports whether a container may have a CPU limit. s may be nil.
+func (s *podState) mayBeThrottled() bool {
+	return s == nil || slices.ContainsFunc(s.Containers, func(c apiv1.Container) bool { return c.Limits.CPU > 0 })
 }
 
 // findPod returns a response with the state of a pod, and the period to show.
@@ -116,10 +135,18 @@ func (o *options) describePod(ctx context.Context, c *client.Client, namespace, 
 			r.State.Containers = append(r.State.Containers, container.Container)
 		}
 	}
-	r.readContainers(ctx, c, namespace, name, p)
+	node := r.State.onlyNodeSince(p.until(o.now()).Add(-p.since))
+	r.readContainers(ctx, c, namespace, name, node, p)
+	if r.State.mayBeThrottled() {
+		r.noteIfEmpty("No data on CPU throttling or disk I/O in this period from the source cadvisor (component kubelet-metrics).")
+	}
 	growth := r.readGrowth(ctx, c, r.name, p)
 	events := o.readEvents(ctx, c, &r.happened, "event/"+url.PathEscape(namespace), p, "pod", name)
-	list.cover(list.coverage.merge(coverage{history: found.Coverage}).merge(events).merge(growth))
+	covered := list.coverage.merge(coverage{history: found.Coverage}).merge(events).merge(growth)
+	if node != "" {
+		covered = covered.ofNodes([]string{node})
+	}
+	list.cover(covered)
 	return r, nil
 }
 

@@ -55,6 +55,7 @@ type options struct {
 	output     string
 	watch      bool
 	noHeaders  bool
+	strict     bool
 	out, err   io.Writer
 	// terminal returns the size of out, in characters. It is nil unless out is a terminal that can move its cursor.
 	terminal func() (width, height int)
@@ -133,7 +134,12 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
+	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o)} {
+		fs := c.PersistentFlags()
+		fs.BoolVar(&o.strict, "strict", false, "fail if a node is missing, or if history is lost or unwatched")
+		root.AddCommand(c)
+	}
+	root.AddCommand(newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root
@@ -178,6 +184,9 @@ func (o *options) show(ctx context.Context, build builder) error {
 		return err
 	}
 	defer stop()
+	if o.strict {
+		build = build.strictly
+	}
 	if !o.watch {
 		r, err := build(ctx, c)
 		if err != nil {

@@ -217,6 +217,8 @@ type verdict struct {
 	Uncollected        []covered.Absence `json:"uncollected,omitempty"`
 }
 
+func (v verdict) isComplete() bool { return v.Complete }
+
 func (c coverage) verdict() verdict {
 	all := c.all()
 	return verdict{

@@ -7,6 +7,7 @@ import (
 	"io"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"sigs.k8s.io/yaml"
@@ -45,6 +46,18 @@ func withoutRemarks(r report) report {
 
 // A builder queries the data of a report.
 type builder func(context.Context, *client.Client) (report, error)
+
+// strictly returns an error in place of a report whose [verdict] is incomplete.
+func (build builder) strictly(ctx context.Context, c *client.Client) (report, error) {
+	r, err := build(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if judged, ok := withoutRemarks(r).(interface{ isComplete() bool }); ok && !judged.isComplete() {
+		return nil, fmt.Errorf("the result is incomplete. %s", strings.Join(r.remarks(), " "))
+	}
+	return r, nil
+}
 
 // tabular reports whether the output is for people.
 func (o *options) tabular() bool { return o.output == "" || o.output == "wide" }

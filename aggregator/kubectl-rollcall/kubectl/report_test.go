@@ -41,3 +41,16 @@ func TestNoControlCharactersAreWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestStrict(t *testing.T) {
+	incomplete := podBesideDeadNode(t, `"created":0`)
+	for _, line := range []string{"top nodes", "top pods", "node node-1", "pod p", "workloads", "volumes", "events", "problems"} {
+		out := call(t.Context(), false, append(strings.Fields(line), "--strict", "-n", "shop", "--server", incomplete)...)
+		if !strings.HasPrefix(out, "error: the result is incomplete") || !strings.Contains(out, "node-1") || !strings.HasSuffix(out, "(1)\n") {
+			t.Errorf("%s prints %q", line, out)
+		}
+	}
+	if out := call(t.Context(), false, "problems", "--strict", "-n", "batch", "--server", aggregator(t)); !strings.HasSuffix(out, "(0)\n") {
+		t.Errorf("a complete result gives %q", out)
+	}
+}

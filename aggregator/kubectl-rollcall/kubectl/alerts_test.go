@@ -1,14 +1,17 @@
 package kubectl
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -70,6 +73,25 @@ func TestAlertsGolden(t *testing.T) {
 		fmt.Fprintf(&all, "# kubectl rollcall %s\n%s\n", line, out)
 	}
 	golden.Compare(t, "alerts.txt", all.String())
+}
+
+func TestTimeBeforeAllHistoryIsNoWarning(t *testing.T) {
+	recorded := now.Add(-time.Hour)
+	list := alerts.History{Enabled: true, Unrecorded: []alerts.Period{{From: now.Add(-24 * time.Hour), To: recorded}}}
+	data, err := json.Marshal(list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for samplesBefore, wantWarning := range map[time.Duration]bool{time.Minute: false, time.Hour: true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"oldest":%d,"data":%s,"warnings":%q}`, recorded.Add(-samplesBefore).Unix(), data, list.Warnings())
+		}))
+		t.Cleanup(server.Close)
+		out := call(t.Context(), false, "alerts", "--since", "1d", "--server", server.URL)
+		if strings.Contains(out, "Warning") != wantWarning || strings.Contains(out, "begins at 2026-11-21 08:30") == wantWarning {
+			t.Errorf("with samples from %v earlier: %s", samplesBefore, out)
+		}
+	}
 }
 
 // A replay gets the rule as it is in the file, with only the recording rules that it needs.

@@ -46,7 +46,7 @@ func readReceivers(path string) ([]*receiver, error) {
 		receivers = receivers[:maxReceivers]
 	}
 	if len(receivers) == 0 && len(errs) == 0 {
-		return nil, fmt.Errorf("%s has no URL; check that the Secret exists in Rollcall's namespace", path)
+		return nil, fmt.Errorf("%s has no URL; check that the Secret exists in Rollcall's namespace, and allow a new one two minutes to be mounted", path)
 	}
 	return receivers, errors.Join(errs...)
 }

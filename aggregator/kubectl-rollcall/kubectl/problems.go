@@ -70,7 +70,7 @@ func (r *problemReport) tables() []table {
 			text += fmt.Sprintf(" (one of %d in %s)", p.Count, reference(p.Workload.Kind, p.Workload.Name))
 		}
 		if len(p.Alerts) > 0 {
-			text += " Firing: " + strings.Join(p.Alerts, ", ") + "."
+			text = sentence(text) + " Firing: " + strings.Join(p.Alerts, ", ") + "."
 		}
 		t.rows = append(t.rows, []string{
 			string(p.Severity), string(p.Type), cmp.Or(p.Namespace, "-"), cmp.Or(reference(p.Kind, p.Name), "-"), clock(p.Since, r.now), cmp.Or(p.Node, "-"), text,
@@ -95,7 +95,7 @@ func (r *problemReport) remarks() (lines []string) {
 		for _, t := range u.Types {
 			types = append(types, string(t))
 		}
-		lines = append(lines, fmt.Sprintf("Not fully checked: %s. %s", strings.Join(types, ", "), u.Why))
+		lines = append(lines, fmt.Sprintf("Not fully checked (%s): %s", strings.Join(types, ", "), sentence(u.Why)))
 	}
 	if a := r.Alerting; a != nil && a.Pending > 0 {
 		lines = append(lines, "Not listed: "+obs.Count(a.Pending, "pending alert")+". See: kubectl rollcall alerts")

@@ -149,7 +149,7 @@ func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.P
 func noteFeeds(w *apiv1.Workload, readings []reading) {
 	used := readings[0].feed
 	if !used.isOfPods() {
-		addNote(w, "These are the requests that %s has sent to its backend %s, because the pods report none.", used.proxy, w.Name)
+		addNote(w, "These are the requests that %s has sent to its backend %s, because the pods report none, or have only just begun.", used.proxy, w.Name)
 	}
 	if share := readings[0].born / readings[0].requests; share >= 0.1 && readings[0].born >= 20 {
 		addNote(w, "The charts and the latency lack %.0f %% of the requests, which began new series. If a label has paths with IDs, use their templates.", 100*share)

@@ -45,6 +45,7 @@ func (r *reader) addCharts(ctx context.Context, of reading, w *apiv1.Workload, p
 	counter := charter{feed: f, workload: w, shape: r.shapeOf(ctx, f, all, f.requests(), p)}
 	counter.mayRepeat = f.hasTwinServices || len(counter.shape[targets.JobLabel]) > 1
 	counter.window = max(minWindow, 60*int64(math.Round(float64(lengthOf(p))/windowsPerChart/60)))
+	// Over a long period, only the job's name shows that scrapes are slow.
 	if f.isSlow || counter.shape.has(targets.JobLabel, ".*-slow") {
 		counter.window = max(counter.window, slowWindow)
 	}

@@ -14,6 +14,7 @@ import (
 )
 
 // maxFeeds limits those of one request, each of which takes three queries, or six if it is scraped slowly.
+// New workloads add one for each step of [reader.presenceIn] at which some begin.
 const maxFeeds = 32
 
 // A reading is what a feed has counted of one workload.

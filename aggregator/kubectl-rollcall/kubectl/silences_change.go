@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/metadata"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
@@ -172,14 +173,29 @@ func (o *options) confirmSilence(ctx context.Context, s *silence.Silence) (remar
 	case list.Alertmanager:
 		remarks = append(remarks, alertmanagerIgnores)
 	}
-	rules, err := readRules(ctx, c, s.Namespace())
-	hasAlert := func(g alerts.Group) bool {
-		return slices.ContainsFunc(g.Rules, func(r alerts.Rule) bool { return r.Name == s.Alert })
-	}
-	if err == nil && s.Alert != "" && !slices.ContainsFunc(rules.Groups, hasAlert) {
-		remarks = append(remarks, fmt.Sprintf("No rule that you can see is named %s. See: kubectl rollcall alerts rules", s.Alert))
+	if rules, err := readRules(ctx, c, s.Namespace()); err == nil && s.Alert != "" {
+		remarks = append(remarks, remarksOnName(s.Alert, rules.Groups)...)
 	}
 	return remarks, nil
+}
+
+// remarksOnName reports a silenced alert that has no rule, and its twins that are evaluated.
+func remarksOnName(name string, groups []alerts.Group) (remarks []string) {
+	evaluated := map[string]bool{}
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			evaluated[r.Name] = evaluated[r.Name] || len(r.ReplacedBy) == 0
+		}
+	}
+	if _, exists := evaluated[name]; !exists {
+		remarks = append(remarks, fmt.Sprintf("No rule that you can see is named %s. See: kubectl rollcall alerts rules", name))
+	}
+	for _, twin := range append(rule.BuiltinTwinsOf(name), rule.StackTwinOf(name)) {
+		if twin != name && evaluated[twin] {
+			remarks = append(remarks, fmt.Sprintf("The alert %s reports the same fault, and this silence does not cover it.", twin))
+		}
+	}
+	return remarks
 }
 
 // awaitSilence returns a list that has the silence, unless alerts are off.

@@ -113,3 +113,17 @@ func TestSilenceGolden(t *testing.T) {
 	randomID := regexp.MustCompile(`(?m)^(Silence )?[a-z2-7]{8}([ ,])`)
 	golden.Compare(t, "silences.txt", randomID.ReplaceAllString(all.String(), "${1}abcdefgh$2"))
 }
+
+func TestSilenceNamesTheTwinThatStillFires(t *testing.T) {
+	groups := []alerts.Group{{Rules: []alerts.Rule{
+		{Name: "JobFailed", ReplacedBy: []string{"KubeJobFailed"}}, {Name: "KubeJobFailed"}, {Name: "Watchdog"}, {Name: "NodeNotReady"},
+	}}}
+	for name, want := range map[string]string{
+		"JobFailed": "KubeJobFailed reports", "KubeNodeNotReady": " NodeNotReady reports", "KubeJobFailed": "", "Watchdog": "", "NodeNotReady": "",
+	} {
+		got := strings.Join(remarksOnName(name, groups), " ")
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("a silence of %s gets the remarks %q, want %q", name, got, want)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func (c coverage) all() client.Coverage { return merge(c.current, c.history) }
 // that lacks the names of some nodes.
 func (c coverage) ofNodes(names []string) coverage {
 	other := func(m client.Missing) bool { return !slices.Contains(names, m.Node) }
-	elsewhere := func(a covered.Absence) bool { return isNode(a.Node) && !slices.Contains(names, a.Node) }
+	elsewhere := func(a covered.Absence) bool { return a.Node != "" && isNode(a.Node) && !slices.Contains(names, a.Node) }
 	for _, part := range []*client.Coverage{&c.current, &c.history} {
 		if len(part.NotListed)+part.BehindNotListed+part.GapsNotListed == 0 {
 			part.Missing = slices.DeleteFunc(slices.Clone(part.Missing), other)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // failing returns the URL of an aggregator with two nodes and a pod on each. node-1 times
@@ -98,5 +99,14 @@ func TestRemarksOnLackingSamples(t *testing.T) {
 	}
 	if err := c.checkAbsent("pod", "cart"); err != nil {
 		t.Errorf("the pod may have run during the gap, but: %v", err)
+	}
+}
+
+func TestCoverageOfNodesKeepsWhatConcernsAll(t *testing.T) {
+	for node, wantComplete := range map[string]bool{"node-1": true, "node-2": false, "": false} {
+		c := coverage{history: client.Coverage{Unwatched: []covered.Absence{{Node: node, From: 1, To: 2}}}}
+		if got := c.ofNodes([]string{"node-2"}).verdict().Complete; got != wantComplete {
+			t.Errorf("with unwatched time of %q, complete is %v for node-2", node, got)
+		}
 	}
 }

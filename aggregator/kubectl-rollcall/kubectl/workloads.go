@@ -98,7 +98,7 @@ func newWorkloads(o *options) *cobra.Command {
 			})
 		}}
 	p.addFlags(c, minWorkloadPeriod)
-	c.Flags().Lookup("since").DefValue = "1d to 14d, or 1h with --by"
+	c.Flags().Lookup("since").Usage += "; a longer retention raises the default, and --by lowers it to 1h"
 	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
 	c.Flags().BoolVar(&lowerLimits, "lower-limits", false, "also recommend lower memory limits, and limits for containers without one")

@@ -89,6 +89,26 @@ func TestPodWithoutAnAgentIsAssigned(t *testing.T) {
 	})
 }
 
+// The history would otherwise record that no agent could scrape the target, although one does.
+func TestNotSettledUntilTheAgentsAreFound(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		windows := assignment.Node{Name: "windows", Agentless: true}
+		f.SetFleet(Fleet{Fleet: assignment.NewFleet([]assignment.Node{windows}), Searching: true})
+		f.SetMonitor(newMonitor("shop", "m", "web", "", ""))
+		f.SetService(newService("shop", "web", "web"))
+		f.SetPod(newPod("shop", "a", "web", "windows"))
+		time.Sleep(time.Second)
+		if f.Settled() {
+			t.Error("settled during the search")
+		}
+		f.setNodes(windows, assignment.Node{Name: "node-1", Scrapes: true})
+		f.want("node-1", "a")
+		if !f.Settled() {
+			t.Error("not settled after the search")
+		}
+	})
+}
+
 func TestResourceThatIsNotGrantedBlocksNoOther(t *testing.T) {
 	withDiscovery(t, func(f *fixture) {
 		f.SetWatchError(Probes, ErrNotGranted)

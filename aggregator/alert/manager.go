@@ -87,6 +87,8 @@ type Manager struct {
 	analysis   analysis
 	prober     *prober
 	exceptions exceptionFilter
+	// loadedAll reports whether loaded has the groups of every source.
+	loadedAll bool
 	// rules holds the rules of groups by key, and the alerts of rules that are not loaded.
 	rules map[string]*scheduled
 	// started is when the aggregator became ready. It has not watched objects before that time.

@@ -19,6 +19,7 @@ import (
 // The analysis of untrusted namespaces may take several calls.
 func (m *Manager) reload(now time.Time) bool {
 	defer m.analysis.proceed(m.analyze)
+	m.loadedAll = m.env.Rules.Complete()
 	loaded := m.currentGroups()
 	if reflect.DeepEqual(loaded, m.loaded) {
 		return false

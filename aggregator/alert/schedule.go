@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
@@ -49,14 +48,17 @@ type job struct {
 // startOf returns the earliest time for which a rule is evaluated.
 //
 // In a rolling update, the last old aggregator may stop before the evaluation that was waiting for [Env.Delay]. The built-in
-// rules without "for" report events that only this evaluation may see, so its successor runs it.
+// rules without "for" report events that only this evaluation may see, so its successor runs it. A rule whose
+// twin is loaded only waits for that twin, so it misses the evaluation if the twin then fails.
 func (m *Manager) startOf(r *scheduled) time.Time {
 	tookOver := m.env.TookOver != nil && m.env.TookOver()
-	mayBeReplaced := m.cfg.Twins == TwinsStack && rule.StackTwinOf(r.rule.Alert) != "" // Its twin may not be loaded yet.
-	if tookOver && r.reportsEvents() && !r.needs.journal && !mayBeReplaced {
-		return m.started.Add(-m.env.Delay)
+	if !tookOver || !r.reportsEvents() {
+		return m.started
 	}
-	return m.started
+	if r.needs.journal || m.awaitsTwin(r) {
+		return m.started
+	}
+	return m.started.Add(-m.env.Delay)
 }
 
 // due returns the evaluations to run. If several of one rule have passed, only the last one runs.

@@ -79,6 +79,14 @@ func pairTwins(groups []*group, side string) {
 	}
 }
 
+// awaitsTwin reports whether a rule that is not loaded yet may replace a built-in one.
+func (m *Manager) awaitsTwin(builtin *scheduled) bool {
+	if m.loadedAll || m.cfg.Twins != TwinsStack {
+		return false
+	}
+	return rule.StackTwinOf(builtin.rule.Alert) != ""
+}
+
 // evaluateUnlessReplaced evaluates the jobs whose twins do not replace them. The twins run first, so that a new
 // aggregator sends no alert of a replaced rule. A second batch is needed only when a twin stops working.
 func (m *Manager) evaluateUnlessReplaced(ctx context.Context, jobs []job) {
@@ -98,7 +106,7 @@ func (m *Manager) evaluateUnlessReplaced(ctx context.Context, jobs []job) {
 		switch {
 		case !j.replacement.viable():
 			fallbacks = append(fallbacks, j)
-		case j.replacement.has(Unknown): // The twin's group has another interval.
+		case j.replacement.has(Unknown): // The twin has another interval, or begins later.
 			j.setStatus(Unknown)
 			j.holdAll(j.at, "its rule waits for the first evaluation of its twin")
 		default:

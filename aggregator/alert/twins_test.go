@@ -82,6 +82,31 @@ func TestTwins(t *testing.T) {
 	}
 }
 
+// The evaluation of minute 0 precedes the start by less than the delay.
+func TestSuccessorRunsTheSkippedEvaluation(t *testing.T) {
+	builtin := builtinGroup("JobFailed")
+	for name, tt := range map[string]struct {
+		rules *fixedRules
+		want  bool
+	}{
+		"there is no twin":          {&fixedRules{groups: []rule.Group{builtin}}, true},
+		"a twin may yet be loaded":  {&fixedRules{groups: []rule.Group{builtin}, incomplete: true}, false},
+		"a twin replaces the alert": {&fixedRules{groups: []rule.Group{builtin, stackGroup("KubeJobFailed")}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(testDelay / 2)
+				env := Env{Rules: tt.rules, Evaluator: evaluatorFunc(alwaysMatches), TookOver: func() bool { return true }}
+				m, _ := start(t, Config{Twins: TwinsStack}, env, &inbox{})
+				after(0)
+				if alerts := m.Alerts(nil); (len(alerts) > 0) != tt.want {
+					t.Errorf("got the alerts %v, want one: %t", alerts, tt.want)
+				}
+			})
+		})
+	}
+}
+
 func TestRuleIsReplacedOnlyWhileItsTwinWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failsOnce := func(q promql.Query) promql.BatchResult {

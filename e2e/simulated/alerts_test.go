@@ -133,6 +133,7 @@ groups:
 			restart()
 			c.wait(30 * time.Second)
 			c.wantAlertHistory("passing: pending 02-03, firing 03-10", "stranded: pending 02-03, firing 03-13", "unrecorded 06-09")
+			c.wantResponse(http.StatusOK, `"begins":"2000-01-01T00:0`, "/api/v1/alerts/history", "start", c.at(-3600))
 			c.wantValue(`count(ALERTS{alertstate="pending"})`, 150, "2")
 			c.wantValue(`count(ALERTS{alertstate="firing"})`, 200, "2")
 			c.wantValue(`max(ALERTS_FOR_STATE)`, 200, c.at(120))

@@ -27,6 +27,10 @@ const describedGaps = 3
 // maxStartMargin is the longest unrecorded time at the start of a request that is not reported, in seconds.
 const maxStartMargin = 60
 
+// maxFirstEvaluation is how long after an installation's first samples its history of alerts may begin, in seconds.
+// The aggregators start with the agents, but then wait for their lists and the roster. A longer delay is reported.
+const maxFirstEvaluation = 180
+
 // A HistoryRequest selects past alerts.
 type HistoryRequest struct {
 	Start, End time.Time
@@ -47,7 +51,9 @@ type History struct {
 	Total  int         `json:"total,omitempty"`
 	// Enabled reports whether alerts are on.
 	Enabled bool `json:"enabled,omitempty"`
-	// Unrecorded lists the periods in which any alert may be missing.
+	// Begins is the start of all history, if the requested time starts before that.
+	Begins time.Time `json:"begins,omitzero"`
+	// Unrecorded lists the periods since then in which any alert may be missing.
 	Unrecorded []Period `json:"unrecorded,omitempty"`
 	// Cut lists the namespaces that have lost alerts of the requested time for lack of room.
 	Cut []Cut `json:"cut,omitempty"`
@@ -121,7 +127,28 @@ func (s *Source) PastAlerts(ctx context.Context, q HistoryRequest) (History, err
 	for _, namespace := range slices.Sorted(maps.Keys(result.Cut)) {
 		list.Cut = append(list.Cut, Cut{Namespace: namespace, Until: newPeriod(result.Cut[namespace]).To})
 	}
+	if s.Retention != nil {
+		_, oldest := s.Retention()
+		list.findBeginning(requested, oldest)
+	}
 	return list, nil
+}
+
+// findBeginning sets Begins in place of the unrecorded time before all history. oldest is that of [Source.Retention].
+func (h *History) findBeginning(requested period.Period, oldest int64) {
+	if len(h.Unrecorded) == 0 || h.Unrecorded[0].From.Unix() > requested.From {
+		return
+	}
+	recorded := h.Unrecorded[0].To.Unix()
+	switch {
+	case recorded < requested.To && recorded <= oldest+maxFirstEvaluation:
+		h.Begins = h.Unrecorded[0].To
+	case recorded <= oldest: // All of the requested time precedes the history.
+		h.Begins = time.Unix(oldest, 0).UTC()
+	default:
+		return
+	}
+	h.Unrecorded = h.Unrecorded[1:]
 }
 
 func (q *HistoryRequest) selects(a PastAlert) bool {

@@ -40,7 +40,6 @@ func showAlertHistory(ctx context.Context, o *options, namespace func() string, 
 			return nil, err
 		}
 		r := &alertHistoryReport{History: list, warnings: warnings, namespace: namespace(), period: p, now: now}
-		r.findBeginning(ctx, c)
 		if list.Enabled && list.Total == 0 {
 			return checkNamespace(ctx, c, namespace(), r), nil
 		}
@@ -56,35 +55,6 @@ type alertHistoryReport struct {
 	namespace string
 	period    period
 	now       time.Time
-	// begins is the start of the history in Unix seconds, or 0 if that precedes the period.
-	begins int64
-}
-
-// alertsBeginWithin is how long after the first samples of an installation its history of alerts may begin, in seconds.
-const alertsBeginWithin = 180
-
-// findBeginning sets begins in place of a warning about the time before all history.
-func (r *alertHistoryReport) findBeginning(ctx context.Context, c *client.Client) {
-	end := r.period.until(r.now)
-	if len(r.Unrecorded) == 0 || r.Unrecorded[0].From.After(end.Add(-r.period.since)) {
-		return
-	}
-	retention, err := c.Get(ctx, "retention", nil)
-	if err != nil {
-		return
-	}
-	recorded := r.Unrecorded[0].To.Unix()
-	switch {
-	case recorded < end.Unix() && recorded <= retention.Oldest+alertsBeginWithin:
-		r.begins = recorded
-	case recorded <= retention.Oldest: // The whole period precedes the history.
-		r.begins = retention.Oldest
-	default:
-		return
-	}
-	later := alerts.History{Unrecorded: r.Unrecorded[1:], Cut: r.Cut}
-	others := slices.DeleteFunc(r.warnings, func(w string) bool { return slices.Contains(r.Warnings(), w) })
-	r.warnings = append(later.Warnings(), others...)
 }
 
 func (r *alertHistoryReport) tables() []table {
@@ -144,8 +114,8 @@ func (r *alertHistoryReport) remarks() (lines []string) {
 	case r.Total == 0:
 		lines = append(lines, fmt.Sprintf("No firing alert was recorded in %s %s.", scope(r.namespace), r.period.text(r.now)))
 	}
-	if r.begins != 0 {
-		lines = append(lines, historyBegins(r.begins, r.now))
+	if !r.Begins.IsZero() {
+		lines = append(lines, historyBegins(r.Begins.Unix(), r.now))
 	}
 	for _, warning := range r.warnings {
 		lines = append(lines, "Warning: "+sentence(warning))

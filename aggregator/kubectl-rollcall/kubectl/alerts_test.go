@@ -75,22 +75,18 @@ func TestAlertsGolden(t *testing.T) {
 	golden.Compare(t, "alerts.txt", all.String())
 }
 
-func TestTimeBeforeAllHistoryIsNoWarning(t *testing.T) {
-	recorded := now.Add(-time.Hour)
-	list := alerts.History{Enabled: true, Unrecorded: []alerts.Period{{From: now.Add(-24 * time.Hour), To: recorded}}}
-	data, err := json.Marshal(list)
+func TestAlertHistoryNamesItsBeginning(t *testing.T) {
+	data, err := json.Marshal(alerts.History{Enabled: true, Begins: now.Add(-time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for samplesBefore, wantWarning := range map[time.Duration]bool{time.Minute: false, time.Hour: true} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprintf(w, `{"oldest":%d,"data":%s,"warnings":%q}`, recorded.Add(-samplesBefore).Unix(), data, list.Warnings())
-		}))
-		t.Cleanup(server.Close)
-		out := call(t.Context(), false, "alerts", "--since", "1d", "--server", server.URL)
-		if strings.Contains(out, "Warning") != wantWarning || strings.Contains(out, "begins at 2026-11-21 08:30") == wantWarning {
-			t.Errorf("with samples from %v earlier: %s", samplesBefore, out)
-		}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"data":%s}`, data)
+	}))
+	defer server.Close()
+	out := call(t.Context(), false, "alerts", "--since", "1d", "--server", server.URL)
+	if strings.Contains(out, "Warning") || !strings.Contains(out, "begins at 2026-11-21 08:30") {
+		t.Errorf("got %s", out)
 	}
 }
 

@@ -43,7 +43,7 @@ func sloResponses() map[string]any {
 			"state": "firing", "activeAt": ago(12), "value": "1", "periods": periods,
 		})
 	}
-	list := object{"enabled": true, "total": len(alerts), "alerts": alerts}
+	list := object{"enabled": true, "total": len(alerts), "alerts": alerts, "begins": ago(20)}
 	group := object{"name": "slos", "file": "PrometheusRule/shop/slos", "rules": rules}
 	return object{
 		"/api/v1/alerts":         list,
@@ -71,6 +71,7 @@ func testManySLOs(b *tab, s *story) {
 	b.shows("#coverage", "8,500 of 8,500 rules evaluated, 2,000 with incomplete data")
 	b.shows("#alerts ol", "long=1h, short=5m, slo=web-0", "long=6h, short=30m, slo=web-0", markup)
 	b.shows("#alert-history", "long=1h, short=5m, slo=web-0", "shop/cart-0, partly silenced\nlong=6h, short=30m\n")
+	b.shows("#alert-history", "Nothing is known about the time before")
 	u.find("#alert-history .strip .silenced", "")
 	if height := eval[int](b, `document.documentElement.scrollHeight`); height > 3000 {
 		b.t.Errorf("the page is %d pixels tall", height)

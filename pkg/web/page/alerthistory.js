@@ -21,6 +21,7 @@ import { count, moment } from './units.js';
  * @property {ListedAlert[]} alerts
  * @property {number} [total]
  * @property {boolean} [enabled]
+ * @property {string} [begins]
  * @property {{from: string, to: string}[]} [unrecorded]
  * @property {{namespace?: string, until: string}[]} [cut]
  */
@@ -105,6 +106,8 @@ export class AlertHistory {
   alerts = [];
   /** Sentences on what the list lacks. */
   lacks = /** @type {string[]} */ ([]);
+  /** The start of all history in Unix seconds, or 0 if that precedes the time range. */
+  begins = 0;
   /** @type {'recorded' | 'replaying' | 'replayed'} */
   source = 'recorded';
   element = h('section', { id: 'alert-history', hidden: true });
@@ -152,6 +155,7 @@ export class AlertHistory {
     });
     this.alerts = data.alerts.map(({ labels, periods }) => ({ labels, periods: firingPeriods(periods, end) }));
     this.lacks = lacksOf(data);
+    this.begins = data.begins ? parseTime(data.begins) : 0;
   }
 
   async replay() {
@@ -198,8 +202,13 @@ export class AlertHistory {
       this.some = Infinity;
       this.draw();
     };
-    const isQuiet = !alerts.length && (!this.lacks.length || this.source === 'replayed');
-    const notes = [isQuiet && `${this.subject} ${fired} in this time range.`, ...this.lacks].filter(Boolean);
+    const isKnown = this.begins < this.range.end && (!this.lacks.length || this.source === 'replayed');
+    const known = this.begins > 0 ? 'the rest of this time range' : 'this time range';
+    const notes = [
+      this.begins > 0 && `Nothing is known about the time before ${moment(this.begins)}, when the history begins.`,
+      isKnown && !alerts.length && `${this.subject} ${fired} in ${known}.`,
+      ...this.lacks,
+    ].filter(Boolean);
     this.element.hidden = false;
     replace(
       this.element,

@@ -29,6 +29,8 @@ func (r *reader) compare(ctx context.Context, before, after *cohort) judgement {
 		return judgement{outcome: inseparable}
 	case lengthOf(after.sampled) < minJudged:
 		return judgement{outcome: tooEarly}
+	case before.sampled.Empty():
+		return judgement{outcome: tooBrief}
 	case min(before.counts.requests, after.counts.requests) < minRequests:
 		return judgement{outcome: tooFew}
 	case len(raisedIn(before.counts, after.counts)) == 0:

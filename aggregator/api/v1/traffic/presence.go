@@ -9,13 +9,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
+// presenceStep is the precision of a [presence] in seconds: the usual interval of scrapes.
+const presenceStep = 30
+
 // A presence has the part of a period from the first to the last series of each owner; see [feed.ownerLabel].
 type presence map[string]period.Period
 
 // presenceIn returns that of a workload, or of all if w is nil.
 func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) presence {
-	const precision = 30 // seconds
-	parts := max(1, min(lengthOf(p), sampleLength)/precision)
+	parts := max(1, min(lengthOf(p), sampleLength)/presenceStep)
 	firstStep := p.To - (parts-1)*(lengthOf(p)/parts)
 	text := aggregation("group", []string{f.ownerLabel()}, f.selector(w, f.endpoints).of(f.requests()))
 	found := presence{}
@@ -40,7 +42,7 @@ func (s presence) trim(p period.Period, isSelected func(owner string) bool) peri
 			starts = append(starts, seen.From)
 		}
 	}
-	if len(starts) == 0 || slices.Min(starts) == p.From {
+	if len(starts) == 0 {
 		return p
 	}
 	p.From = slices.Min(starts)

@@ -109,10 +109,13 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 	if p.Empty() {
 		return
 	}
-	c.sampled = r.presenceIn(ctx, c.feed, c.workload, p).trim(p, c.has)
-	if c.sampled.Empty() {
+	// A short period counts if its series are older, as after a rollback.
+	searched := period.Period{From: min(p.From, p.To-minLength-presenceStep), To: p.To}
+	present := r.presenceIn(ctx, c.feed, c.workload, searched).trim(searched, c.has)
+	if present.Empty() {
 		return
 	}
+	c.sampled = lastOf(present, lengthOf(p))
 	t := r.tallies(ctx, c.feed, c.workload, c.sampled, 1)[0]
 	own := t.of(c.has)
 	if len(own) == 0 {

@@ -239,6 +239,38 @@ func TestRateOfNewWorkload(t *testing.T) {
 	}
 }
 
+// After 55 s, only one of the revision's pods has two scrapes, so its rate would be half the true one.
+func TestRateOfYoungRevision(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t}
+	m.serve(ofWeb, clientGolang())
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-cccccccc-x7k2p"}`, hour+20, 2*hour, steady(1))
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-cccccccc-q9z4m"}`, hour+45, 2*hour, steady(1))
+	for age, want := range map[int64]string{55: "none", 110: "none", 600: "rate 2,"} {
+		w := deployment("web")
+		w.Revisions = []apiv1.Revision{{Name: "cccccccc", First: epoch + hour, Last: epoch + hour + age, Current: true}}
+		revision := m.result(hour+age, w).Workloads[0].Revisions[0]
+		if got := figuresOf(revision.Traffic); !strings.HasPrefix(got, want) {
+			t.Errorf("after %d s, got %q, want %q", age, got, want)
+		}
+	}
+}
+
+func TestBriefRevisionIsNoBaseline(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t}
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-bbbbbbbb-x7k2p"}`, 60, 150, steady(10))
+	m.add(`http_requests_total{code="200", namespace="shop", pod="web-cccccccc-x7k2p"}`, 150, hour, steady(10))
+	w := deployment("web")
+	w.Revisions = []apiv1.Revision{
+		{Name: "bbbbbbbb", First: epoch, Last: epoch + 150},
+		{Name: "cccccccc", First: epoch + 150, Last: epoch + hour, Current: true, Previous: "bbbbbbbb"},
+	}
+	if got := m.result(hour, w).Workloads[0].Verdict; !strings.Contains(got, "ran too briefly") {
+		t.Errorf("the verdict is %q", got)
+	}
+}
+
 func TestSlowScrapes(t *testing.T) {
 	t.Parallel()
 	for _, seconds := range []int64{120, 180, 300} {

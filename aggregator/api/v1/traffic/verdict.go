@@ -11,7 +11,7 @@ import (
 func (j judgement) verdict(before, after *apiv1.Traffic) string {
 	hasEnough := before != nil && after != nil && min(before.Count, after.Count) >= minRequests
 	switch {
-	case j.outcome == tooEarly && !hasEnough:
+	case j.outcome == tooEarly && !hasEnough, j.outcome == tooBrief && !hasEnough:
 		return j.conclusion(nil)
 	case j.outcome == inseparable:
 		return "Errors and latency cannot be compared, because the times of the revisions overlap, and their metrics do not tell them apart."

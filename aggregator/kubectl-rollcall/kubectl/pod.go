@@ -76,9 +76,12 @@ func (s *podState) onlyNodeSince(start time.Time) string {
 	return ""
 }
 
-// mayBeThrottled reports whether a container may have a CPU limit. s may be nil.
+// mayBeThrottled reports whether the pod or one of its containers may have a CPU limit. s may be nil.
 func (s *podState) mayBeThrottled() bool {
-	return s == nil || slices.ContainsFunc(s.Containers, func(c apiv1.Container) bool { return c.Limits.CPU > 0 })
+	if s == nil || s.Limits.CPU > 0 {
+		return true
+	}
+	return slices.ContainsFunc(s.Containers, func(c apiv1.Container) bool { return c.Limits.CPU > 0 })
 }
 
 // findPod returns a response with the state of a pod, and the period to show.

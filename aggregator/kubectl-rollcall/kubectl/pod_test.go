@@ -39,6 +39,7 @@ func TestPodHasOnlyRemarksThatConcernIt(t *testing.T) {
 		"a name that may have moved":   {fields: owned("StatefulSet", time.Minute), namesNode: true},
 		"a pod older than the period":  {fields: owned("StatefulSet", 2*time.Hour)},
 		"a name that may be reused":    {fields: owned("StatefulSet", 2*time.Hour) + fmt.Sprintf(`,"ended":%d`, now.Unix()), namesNode: true},
+		"a pod with a CPU limit":       {fields: owned("Deployment", time.Minute) + `,"limits":{"cpu":100}`, namesSource: true},
 		"a container with a CPU limit": {fields: owned("Deployment", time.Minute) + limited, namesSource: true},
 	} {
 		out := call(t.Context(), false, "pod", "p", "-n", "shop", "--server", podBesideDeadNode(t, c.fields))

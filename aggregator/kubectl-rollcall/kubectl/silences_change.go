@@ -173,7 +173,11 @@ func (o *options) confirmSilence(ctx context.Context, s *silence.Silence) (remar
 	case list.Alertmanager:
 		remarks = append(remarks, alertmanagerIgnores)
 	}
-	if rules, err := readRules(ctx, c, s.Namespace()); err == nil && s.Alert != "" {
+	if s.Alert == "" {
+		return remarks, nil
+	}
+	// A request for one namespace omits the cluster's rules that have no alert in it.
+	if rules, err := readRules(ctx, c, ""); err == nil {
 		remarks = append(remarks, remarksOnName(s.Alert, rules.Groups)...)
 	}
 	return remarks, nil

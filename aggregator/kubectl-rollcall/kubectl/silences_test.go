@@ -39,7 +39,11 @@ func (c *annotatedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	switch r.URL.Path {
 	case "/api/v1/rules":
-		fmt.Fprint(w, `{"data":{"enabled":true,"groups":[{"rules":[{"name":"JobFailed"}]}]}}`)
+		rules := `{"name":"JobFailed"}`
+		if r.FormValue("namespace") == "" {
+			rules += `,{"name":"KubeJobFailed"}`
+		}
+		fmt.Fprintf(w, `{"data":{"enabled":true,"groups":[{"rules":[%s]}]}}`, rules)
 	case "/api/v1/silences":
 		list := alerts.Silences{Enabled: true, Alertmanager: r.FormValue("id") == ""}
 		for _, o := range c.objects {
@@ -106,6 +110,7 @@ func TestSilenceGolden(t *testing.T) {
 		set + "--alert JobFailed --rollcall-namespace other", set, set + "-n shop", set + "svc/web", set + "node/node-1 --whole-namespace", "silence set deploy/web --reason known", "silence set deploy/web --for 1h",
 		set + "deploy/web --alert=", set + "--namespace= --alert JobFailed", set + "-A -n other",
 		"silence", "silence list -o csv", "silence end cache", "silence end cache pvc/b", "silence end cache", "silence end cache",
+		set + "deploy/web --alert JobFailed",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server.URL, "--kubeconfig", kubeconfig)...)
 		fmt.Fprintf(&all, "# kubectl rollcall %s\n%s\n", line, out)

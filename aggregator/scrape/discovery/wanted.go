@@ -53,8 +53,8 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 	return all
 }
 
-// Settled reports whether the first lists have been evaluated, and the remote targets have been assigned with all
-// running agents. A watch may have failed since.
+// Settled reports whether the first lists have been evaluated, and the remote targets have been assigned after the
+// search for agents. A watch may have failed since.
 func (d *Discovery) Settled() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -17,20 +17,19 @@ type peer struct {
 	// module is a module of this repository that requires this version of pkg.
 	// If it is empty, the peer is built in a module of its own.
 	module string
+	// toolchain is the version of Go that it needs, if that is newer than Rollcall's.
+	toolchain string
 }
 
 var (
-	metricsServer    = peer{"metrics-server", "sigs.k8s.io/metrics-server/cmd/metrics-server", "v0.9.0", "e2e/cluster/kubernetes"}
-	stateMetrics     = peer{"kube-state-metrics", "k8s.io/kube-state-metrics/v2", "v2.20.0", ""}
-	prometheusServer = peer{"Prometheus", "github.com/prometheus/prometheus/cmd/prometheus", "v0.316.0", ""} // Prometheus 3.16
-	victoriaMetrics  = peer{"VictoriaMetrics", "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", "v1.154.1", ""}
+	metricsServer    = peer{name: "metrics-server", pkg: "sigs.k8s.io/metrics-server/cmd/metrics-server", version: "v0.9.0", module: "e2e/cluster/kubernetes"}
+	stateMetrics     = peer{name: "kube-state-metrics", pkg: "k8s.io/kube-state-metrics/v2", version: "v2.20.0"}
+	prometheusServer = peer{name: "Prometheus", pkg: "github.com/prometheus/prometheus/cmd/prometheus", version: "v0.316.0"} // Prometheus 3.16
+	victoriaMetrics  = peer{name: "VictoriaMetrics", pkg: "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", version: "v1.154.1", toolchain: "go1.27.3"}
 )
 
 // These peers are not compiled. Each name is that of a program, and of its package in Debian.
 const nodeExporter, alertmanager = "prometheus-node-exporter", "prometheus-alertmanager"
-
-// peerToolchain compiles the peers that have their own module. VictoriaMetrics needs Go 1.27.
-const peerToolchain = "go1.27.3"
 
 // binary returns the path of the compiled program in the user's cache directory.
 func (p peer) binary() string {
@@ -48,6 +47,9 @@ func (p peer) build(ctx context.Context, log *slog.Logger) error {
 	}
 	log.Info("compiling, which takes minutes", "peer", p.name, "version", p.version)
 	dir, env := p.module, append(os.Environ(), "CGO_ENABLED=0")
+	if p.toolchain != "" {
+		env = append(env, "GOTOOLCHAIN="+p.toolchain)
+	}
 	// remove_all_sd omits Prometheus' service discovery, which is most of its code.
 	commands := [][]string{{"build", "-tags=remove_all_sd", "-ldflags=-s -w", "-o", p.binary(), p.pkg}}
 	if dir == "" {
@@ -56,7 +58,6 @@ func (p peer) build(ctx context.Context, log *slog.Logger) error {
 			return err
 		}
 		defer os.RemoveAll(dir)
-		env = append(env, "GOTOOLCHAIN="+peerToolchain)
 		commands = append([][]string{{"mod", "init", "peer"}, {"get", p.pkg + "@" + p.version}}, commands...)
 	}
 	for _, args := range commands {

@@ -71,7 +71,7 @@ func testManySLOs(b *tab, s *story) {
 	b.shows("#coverage", "8,500 of 8,500 rules evaluated, 2,000 with incomplete data")
 	b.shows("#alerts ol", "long=1h, short=5m, slo=web-0", "long=6h, short=30m, slo=web-0", markup)
 	b.shows("#alert-history", "long=1h, short=5m, slo=web-0", "shop/cart-0, partly silenced\nlong=6h, short=30m\n")
-	b.shows("#alert-history", "Nothing is known about the time before")
+	b.shows("#alert-history", "Nothing is known about alerts before")
 	u.find("#alert-history .strip .silenced", "")
 	if height := eval[int](b, `document.documentElement.scrollHeight`); height > 3000 {
 		b.t.Errorf("the page is %d pixels tall", height)

@@ -205,7 +205,7 @@ export class AlertHistory {
     const isKnown = this.begins < this.range.end && (!this.lacks.length || this.source === 'replayed');
     const known = this.begins > 0 ? 'the rest of this time range' : 'this time range';
     const notes = [
-      this.begins > 0 && `Nothing is known about the time before ${moment(this.begins)}, when the history begins.`,
+      this.begins > 0 && `Nothing is known about alerts before ${moment(this.begins)}.`,
       isKnown && !alerts.length && `${this.subject} ${fired} in ${known}.`,
       ...this.lacks,
     ].filter(Boolean);

@@ -136,7 +136,7 @@ func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.P
 	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).of(targets.Up)), p, 1)
 	switch {
 	case len(r.conventionsIn(ctx, w.Namespace, w, p)) > 0:
-		return "The pods have reported no requests yet, apart from probes. The first figures take about two minutes."
+		return "The pods have reported no requests yet, apart from probes. Figures appear about two minutes after the first request."
 	case len(up) == 0:
 		return metricsHint + ", and add a PodMonitor."
 	case up[0].Floats[0].F == 0:

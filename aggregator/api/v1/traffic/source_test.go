@@ -266,7 +266,7 @@ func TestBriefRevisionIsNoBaseline(t *testing.T) {
 		{Name: "bbbbbbbb", First: epoch, Last: epoch + 150},
 		{Name: "cccccccc", First: epoch + 150, Last: epoch + hour, Current: true, Previous: "bbbbbbbb"},
 	}
-	if got := m.result(hour, w).Workloads[0].Verdict; !strings.Contains(got, "ran too briefly") {
+	if got := m.result(hour, w).Workloads[0].Verdict; !strings.Contains(got, "cover too little") {
 		t.Errorf("the verdict is %q", got)
 	}
 }

@@ -43,7 +43,7 @@ func (j judgement) conclusion(compared []string) string {
 	case tooEarly:
 		return fmt.Sprintf("It is too early to judge the rollout, which takes %d minutes.", (warmUp+minJudged)/60)
 	case tooBrief:
-		return "The previous revision ran too briefly in this period to judge the rollout."
+		return "The previous revision's metrics cover too little of this period to judge the rollout."
 	case tooSparse:
 		return "There are too few samples around the rollout to judge it."
 	case unsteady:

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -17,12 +18,16 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
@@ -93,7 +98,12 @@ func readsCopy(c *released.Call) bool {
 
 // atRecording runs a test for each release that has copies, at the time when its agents were killed.
 func atRecording(t *testing.T, test func(*testing.T, released.Version, released.Traffic)) {
-	released.Since(t, released.FirstWithCopies, func(t *testing.T, v released.Version) {
+	atRecordingSince(t, released.FirstWithCopies, test)
+}
+
+// atRecordingSince is like atRecording for a release and the later ones.
+func atRecordingSince(t *testing.T, first released.Version, test func(*testing.T, released.Version, released.Traffic)) {
+	released.Since(t, first, func(t *testing.T, v released.Version) {
 		traffic := v.Traffic(t)
 		synctest.Test(t, func(t *testing.T) {
 			released.SleepUntil(traffic.Time)
@@ -140,6 +150,66 @@ func TestReleasedTransfers(t *testing.T) {
 		}
 		s.expectResponses(traffic.Queries, readsCopy)
 	})
+}
+
+// The copy that TestReleasedDataDirectory queries has blocks of format 2.
+func TestReleasedPackedCopies(t *testing.T) {
+	const packedBit = 0x80 // of a table's first byte
+	atRecordingSince(t, released.FirstWithPacks, func(t *testing.T, v released.Version, _ released.Traffic) {
+		s := succeed(t, v, released.Histories[0])
+		packed := 0
+		for _, id := range s.store.Blocks(released.Departed, "samples") {
+			var first [1]byte
+			err := s.store.Read(released.Departed, id, func(table io.ReaderAt, _ int64) error {
+				_, err := table.ReadAt(first[:], 0)
+				return err
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if first[0]&packedBit != 0 {
+				packed++
+			}
+		}
+		if packed == 0 {
+			t.Error("the copy has no block of format 2")
+		}
+	})
+}
+
+// The markers of a release name their target and their reason, in an agent's own series and in a copy.
+func TestReleasedMarkers(t *testing.T) {
+	atRecordingSince(t, released.FirstWithPacks, func(t *testing.T, v released.Version, traffic released.Traffic) {
+		s := succeed(t, v, released.Histories[0])
+		for _, node := range []string{released.Histories[0], released.Departed} {
+			// The response was discarded for a while in a closed block, and again since a time in the open one.
+			if runs := s.markedRuns(node, "discarded-"+node, traffic.Time); len(runs) != 2 {
+				t.Errorf("the pod on %s has markers during %v, want two periods", node, runs)
+			}
+		}
+	})
+}
+
+// markedRuns returns the periods in which a pod had a marker, up to a time in Unix seconds. It checks the marker's labels.
+func (s *successor) markedRuns(node, pod string, until int64) (runs period.Set) {
+	s.t.Helper()
+	selector := model.Matchers{model.Equal(model.NameLabel, targets.MarkerMetric), model.Equal(model.PodLabel, pod)}
+	for marker, err := range s.Series().Reader(node).Select(s.t.Context(), 0, until*1000, selector) {
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		outline, why := targets.ParseMarker(marker.Labels)
+		if outline.Fixed != targets.FixedAll || why == "" {
+			s.t.Errorf("the marker %v has the outline %v and the reason %q", marker.Labels, outline, why)
+		}
+		for _, p := range marker.Points {
+			if !value.IsStaleNaN(p.V) {
+				scrapedAt := p.T / 1000
+				runs = runs.Union(period.Set{{From: scrapedAt, To: scrapedAt + int64(p.V)}})
+			}
+		}
+	}
+	return runs
 }
 
 // An agent serves the file of the cluster log that a released agent stored. The writes of a released aggregator rebuild it.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -25,6 +26,14 @@ func releasedList(t *testing.T, v released.Version) []byte {
 		t.Fatal(err)
 	}
 	return stored
+}
+
+func decodeList(t *testing.T, stored []byte) (list storedList) {
+	t.Helper()
+	if err := json.Unmarshal(stored, &list); err != nil {
+		t.Fatal(err)
+	}
+	return list
 }
 
 func (n *node) must(err error) {
@@ -48,8 +57,8 @@ func TestReleasedList(t *testing.T) {
 			n.start()
 			n.wait()
 
-			update, _ := n.current()
-			loaded, err := json.Marshal(update)
+			list, _ := n.storable()
+			loaded, err := json.Marshal(list)
 			n.must(err)
 			if m := released.Missing(n.t, stored, loaded); m != "" {
 				n.t.Errorf("the list differs: %s", m)
@@ -64,11 +73,27 @@ func TestReleasedList(t *testing.T) {
 	})
 }
 
+// The list that the other tests load and write has remote targets, and the time of its confirmation.
+func TestReleasedRemoteTargets(t *testing.T) {
+	released.Since(t, released.FirstWithPacks, func(t *testing.T, v released.Version) {
+		stored := decodeList(t, releasedList(t, v))
+		if !stored.List.HasRemote() || stored.Confirmed.IsZero() {
+			t.Errorf("the list has remote targets: %t, and was confirmed at %v", stored.List.HasRemote(), stored.Confirmed)
+		}
+		for _, target := range stored.List.Targets {
+			if err := target.Validate(); err != nil {
+				t.Errorf("%s would not be scraped: %v", target.URL, err)
+			}
+		}
+	})
+}
+
 // After the updates of a released aggregator, the file is written as the release reads it.
 func TestReleasedUpdates(t *testing.T) {
 	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
 		stored, traffic := releasedList(t, v), v.Traffic(t)
 		onNode(t, Config{}, func(n *node) {
+			time.Sleep(time.Until(decodeList(n.t, stored).Confirmed)) // The file has the time of the update.
 			for _, c := range traffic.TargetUpdates {
 				w := httptest.NewRecorder()
 				n.Handler().ServeHTTP(w, httptest.NewRequest(c.Method, c.URL, bytes.NewReader(c.Body)))

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -25,9 +27,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// withClusterLog runs a test for each release that has a cluster log, at the time of its recording.
-func withClusterLog(t *testing.T, test func(*testing.T, released.ClusterLog)) {
-	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
+// withClusterLog runs a test for a release and each later one, at the time of its recording.
+func withClusterLog(t *testing.T, first released.Version, test func(*testing.T, released.ClusterLog)) {
+	released.Since(t, first, func(t *testing.T, v released.Version) {
 		recorded := v.ClusterLog(t)
 		synctest.Test(t, func(t *testing.T) {
 			released.SleepUntil(recorded.Time)
@@ -50,19 +52,24 @@ func trustAlso(t *testing.T, id *identity.Source, der []byte) {
 	must(t, id.Install(cert, roots))
 }
 
+// restoreReleased returns a new recorder that has restored the file of a released aggregator.
+func restoreReleased(t *testing.T, recorded released.ClusterLog) *Recorder {
+	s := newShelf(t)
+	trustAlso(t, s.id, recorded.CA)
+	s.files[storedFile{"x", recorded.File}] = shelved{recorded.Read.Response, time.Now()}
+	r := New(Config{})
+	for kind := range recorded.KindLogs {
+		r.Replace(kind, nil)
+	}
+	s.start(r)
+	time.Sleep(listWait + recheckInterval) // The release may have watched more kinds.
+	return r
+}
+
 // From the file of a released aggregator, a new one restores the logs that it had.
 func TestReleasedClusterLog(t *testing.T) {
-	withClusterLog(t, func(t *testing.T, recorded released.ClusterLog) {
-		s := newShelf(t)
-		trustAlso(t, s.id, recorded.CA)
-		s.files[storedFile{"x", recorded.File}] = shelved{recorded.Read.Response, time.Now()}
-		r := New(Config{})
-		for kind := range recorded.KindLogs {
-			r.Replace(kind, nil)
-		}
-		s.start(r)
-		time.Sleep(listWait + recheckInterval) // The release may have watched more kinds.
-
+	withClusterLog(t, released.FirstWithScraping, func(t *testing.T, recorded released.ClusterLog) {
+		r := restoreReleased(t, recorded)
 		compare := func(name string, l state.Log, want []byte) {
 			got, err := json.Marshal(l)
 			must(t, err)
@@ -74,10 +81,74 @@ func TestReleasedClusterLog(t *testing.T) {
 			compare(node, r.NodeLog(node, &recorded.Filter), want)
 		}
 		for kind, want := range recorded.KindLogs {
+			if kind == state.KindAlert {
+				continue // See TestReleasedAlertHistory.
+			}
 			l, _ := r.KindLog(kind, &recorded.Filter)
 			compare(string(kind), l, want)
 		}
 	})
+}
+
+// The restored log has each type of record about targets that were not scraped.
+func TestReleasedUnscraped(t *testing.T) {
+	withClusterLog(t, released.FirstWithPacks, func(t *testing.T, recorded released.ClusterLog) {
+		log, _ := restoreReleased(t, recorded).KindLog(state.KindUnscraped, &recorded.Filter)
+		var records []state.Unscraped
+		for _, h := range log.Histories {
+			for _, v := range h.Versions {
+				if v.Object != nil {
+					records = append(records, *v.Object.Unscraped)
+				}
+			}
+		}
+		expectEach(t, records, map[string]func(state.Unscraped) bool{
+			"a node that is down":              func(u state.Unscraped) bool { return u.Down },
+			"a refused target":                 func(u state.Unscraped) bool { return u.Refused && u.Why != "" },
+			"a remote target without an agent": func(u state.Unscraped) bool { return u.Remote },
+			"a target that was added":          func(u state.Unscraped) bool { return u.Instance != 0 && !u.Removed },
+			"a target that has moved":          func(u state.Unscraped) bool { return u.Removed && u.Moved },
+		})
+	})
+}
+
+// The restored log has the history of alerts. The release kept only the last version of each record in memory, but its
+// file has earlier versions too. So the test compares the joined versions.
+func TestReleasedAlertHistory(t *testing.T) {
+	withClusterLog(t, released.FirstWithPacks, func(t *testing.T, recorded released.ClusterLog) {
+		log, _ := restoreReleased(t, recorded).KindLog(state.KindAlert, &recorded.Filter)
+		var recordedLog state.Log
+		must(t, json.Unmarshal(recorded.KindLogs[state.KindAlert], &recordedLog))
+		got := alertsOf(log)
+		if want := alertsOf(recordedLog); !reflect.DeepEqual(got, want) {
+			t.Errorf("the alerts are\n%+v\nwant\n%+v", got, want)
+		}
+		expectEach(t, slices.Collect(maps.Values(got)), map[string]func(state.Alert) bool{
+			"the time of evaluations": func(a state.Alert) bool { return a.Evaluating },
+			"a pending alert":         func(a state.Alert) bool { return !a.Evaluating && len(a.Firing) == 0 },
+			"a firing alert":          func(a state.Alert) bool { return len(a.Firing) > 0 && a.Active.To > recorded.Time },
+			"a resolved alert":        func(a state.Alert) bool { return len(a.Firing) > 0 && a.Active.To < recorded.Time },
+			"a silenced alert":        func(a state.Alert) bool { return len(a.Silenced) > 0 },
+		})
+	})
+}
+
+func alertsOf(log state.Log) map[state.Ref]state.Alert {
+	alerts := map[state.Ref]state.Alert{}
+	for _, h := range log.Histories {
+		alerts[h.Ref] = h.Alert()
+	}
+	return alerts
+}
+
+// expectEach checks that each named condition holds for some record.
+func expectEach[T any](t *testing.T, records []T, conditions map[string]func(T) bool) {
+	t.Helper()
+	for name, holds := range conditions {
+		if !slices.ContainsFunc(records, holds) {
+			t.Errorf("none of %d records describes %s", len(records), name)
+		}
+	}
 }
 
 // splitSegment parses a segment as the releases do.
@@ -90,7 +161,7 @@ func splitSegment(segment []byte) (signed int64, signature, content []byte) {
 
 // The segments of a release are written and signed again as the release reads them.
 func TestReleasedSegments(t *testing.T) {
-	withClusterLog(t, func(t *testing.T, recorded released.ClusterLog) {
+	withClusterLog(t, released.FirstWithScraping, func(t *testing.T, recorded released.ClusterLog) {
 		id, _ := newIdentities(t)
 		var offset int64
 		for _, c := range recorded.Writes {

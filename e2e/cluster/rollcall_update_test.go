@@ -62,8 +62,7 @@ func updateFromRelease(t *testing.T, volume string) {
 	queries := slices.Concat(snapshotQueries, []string{`scrape_duration_seconds{job="coredns"}`})
 	old := u.takeSnapshot(began, queries, "rollout", "oom_kill", "node_lost", "node_deleted")
 
-	chart := []string{"dist/rollcall-0.2.0.tgz", u.manifests() + "/chart --set image.tag=" + newTag, "REVISION", "1"}
-	u.document("docs/update.md", chart...).run("", 0)
+	u.document("docs/update.md", "dist/rollcall-0.2.0.tgz", u.manifests()+"/chart --set image.tag="+newTag).run("", 0)
 	updated := time.Now()
 	u.shop("set", "image", "deployment/idle", "*=rollcall.test/workload:3")
 	old.check(u.fleet, "after the update")
@@ -72,13 +71,8 @@ func updateFromRelease(t *testing.T, volume string) {
 	between := u.takeSnapshot(updated, queries, "rollout")
 	old.check(u.fleet, "before the rollback")
 
-	time.Sleep(time.Until(updated.Truncate(blockLength).Add(blockLength + slot))) // Only a closed block has the new format.
-	changelog := u.document("CHANGELOG.md", chart...)
-	if volume == "hostPath" {
-		changelog.run("From ddd9cfb", 0)
-		old.check(u.fleet, "in the earlier format")
-	}
-	changelog.run("From ddd9cfb", 1)
+	time.Sleep(time.Until(updated.Truncate(blockLength).Add(blockLength + slot))) // The release must read a closed block too.
+	u.must("helm rollback rollcall 1" + wait)
 	old.check(u.fleet, "after the rollback")
 	between.check(u.fleet, "after the rollback")
 	u.prints("kubectl top pods --namespace shop", "cart")

@@ -53,3 +53,18 @@ func testReleasedRegister(t *testing.T, v released.Version) {
 		t.Errorf("the register is written differently: %s", m)
 	}
 }
+
+// The register that TestReleasedRegister compares has a power loss.
+func TestReleasedPowerLoss(t *testing.T) {
+	released.Since(t, released.FirstWithPacks, func(t *testing.T, v released.Version) {
+		recorded := v.ConfigMaps(t)
+		synctest.Test(t, func(t *testing.T) {
+			released.SleepUntil(recorded.Time)
+			r := newRegister(storeWith(recorded.Content(t, "rollcall-register")))
+			run(t, r)
+			if losses := r.View().Node(released.Rebooted).PowerLosses; len(losses) != 1 {
+				t.Errorf("the power losses of %s are %v, want one", released.Rebooted, losses)
+			}
+		})
+	})
+}

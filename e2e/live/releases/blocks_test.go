@@ -18,8 +18,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// beforeRollback is the flag with which today's agent prepares its data for a release.
-const beforeRollback = "--block-format=1"
+// beforeRollback returns the flags with which today's agent prepares its data for a version.
+func beforeRollback(to *version) []string {
+	if to.lacks.packs {
+		return []string{"--block-format=1"}
+	}
+	return nil
+}
 
 // testClosedBlocks checks that a release works with blocks of format 2: it queries them, holds and restores their copies, and
 // gets them after a rollback.
@@ -48,7 +53,9 @@ func testClosedBlocks(t *testing.T, index int, today, release *version) {
 		_, err := f.podsOf(agent, period.Period{From: f.begin, To: time.Now().Unix() + 1})
 		return err
 	})
-	if got, err := f.podsOf(agent, past); err == nil {
+	if !release.lacks.packs {
+		awaitPast("the past after an unprepared rollback", agent)
+	} else if got, err := f.podsOf(agent, past); err == nil {
 		t.Errorf("the release returns %s from blocks that it cannot read", got)
 	}
 	f.must(own.agent.Stop())
@@ -64,8 +71,8 @@ func testClosedBlocks(t *testing.T, index int, today, release *version) {
 
 	f.must(own.agent.Kill())
 	f.must(oldHolder.agent.Kill())
-	f.startAgent(own, today, beforeRollback)
-	awaitPast("the rewritten ring", agent)
+	f.startAgent(own, today, beforeRollback(release)...)
+	awaitPast("the prepared ring", agent)
 	f.must(own.agent.Kill())
 	f.must(newHolder.agent.Kill())
 	f.startAgent(own, release)

@@ -47,11 +47,7 @@ func startFleet(t *testing.T, index int, agents, aggregator *version) *fleet {
 	f := newFleet(t, index, aggregator)
 	f.startAggregator()
 	for _, n := range f.nodes {
-		if aggregator.isRelease {
-			f.startAgent(n, agents, beforeRollback)
-		} else {
-			f.startAgent(n, agents)
-		}
+		f.startAgent(n, agents, beforeRollback(aggregator)...)
 	}
 	return f
 }

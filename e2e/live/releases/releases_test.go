@@ -45,9 +45,7 @@ func TestOlderReleases_Release(t *testing.T) {
 func testReleases(t *testing.T, versions []released.Version) {
 	var releases []*version
 	for _, v := range versions {
-		release := buildRelease(t, v)
-		release.isRelease = true
-		releases = append(releases, release)
+		releases = append(releases, buildRelease(t, v))
 	}
 	today := build(t, "today", root, lacks{})
 

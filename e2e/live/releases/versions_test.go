@@ -20,7 +20,6 @@ type version struct {
 	name              string
 	agent, aggregator string // paths
 	lacks             lacks
-	isRelease         bool
 }
 
 // lacks lists the features that came after a release.
@@ -35,16 +34,23 @@ type lacks struct {
 	copies, sources bool
 	// openLogs means that an open block of series is stored as a log.
 	openLogs bool
+	// packs means that an agent reads blocks of format 2.
+	packs bool
 }
 
 func lacksOf(v released.Version) lacks {
 	switch v {
 	case "48f31bd":
-		return lacks{promQL: true, namespaceSums: true, podSums: true, rankings: true, staleness: true, compatPort: true, copies: true, sources: true, openLogs: true}
+		return lacks{
+			promQL: true, namespaceSums: true, podSums: true, rankings: true, staleness: true, compatPort: true, copies: true, sources: true,
+			openLogs: true, packs: true,
+		}
 	case "0ae2e56":
-		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true, openLogs: true}
+		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true, openLogs: true, packs: true}
 	case "52dc209":
-		return lacks{openLogs: true}
+		return lacks{openLogs: true, packs: true}
+	case "ddd9cfb":
+		return lacks{packs: true}
 	}
 	return lacks{}
 }

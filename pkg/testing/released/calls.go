@@ -34,6 +34,9 @@ type Traffic struct {
 // Departed is a node that was deleted with its disk. Only copies have its history.
 const Departed = "node-3"
 
+// Rebooted is the one of [Histories] that has lost power, since [FirstWithPacks].
+const Rebooted = "node-2"
+
 // A Call is a request to the peer API, and its response.
 type Call struct {
 	// Agent is the node whose agent responded.

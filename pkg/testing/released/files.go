@@ -29,8 +29,14 @@ const FirstWithCopies Version = "52dc209"
 // blocks, and the register's field more.
 const FirstWithScraping Version = "ddd9cfb"
 
+// FirstWithPacks is the first release that has blocks of format 2, power losses, markers, remote targets, and the
+// kinds Unscraped and Alert in the cluster log.
+const FirstWithPacks Version = "9bb9f453"
+
 // All returns the releases, oldest first.
-func All() []Version { return []Version{First, "0ae2e56", FirstWithCopies, FirstWithScraping} }
+func All() []Version {
+	return []Version{First, "0ae2e56", FirstWithCopies, FirstWithScraping, FirstWithPacks}
+}
 
 // Each runs a subtest for each release. With -record, it runs the test once.
 func Each(t *testing.T, test func(*testing.T, Version)) {

@@ -1,8 +1,12 @@
 package simulated
 
 import (
+	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	apps "k8s.io/api/apps/v1"
@@ -11,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -59,8 +64,28 @@ const fullMonitor = `{
 	}]
 }`
 
+// lockedMonitor refers to a key that does not exist, so its targets are refused.
+const lockedMonitor = `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "authorization": {"credentials": {"name": "secret", "key": "absent"}}}]}`
+
+// remoteConfig is a ScrapeConfig that sets the fields of a pool that fullMonitor does not. Its argument lists the addresses.
+const remoteConfig = `{
+	"jobName": "db", "staticConfigs": [{"targets": [%s]}],
+	"enableCompression": false, "scrapeProtocols": ["PrometheusText0.0.4"], "fallbackScrapeProtocol": "OpenMetricsText1.0.0"
+}`
+
 // recordedSecret has the keys to which fullMonitor refers.
 var recordedSecret = map[string]string{"token": "made-up"}
+
+func readRecordedSecret(_ context.Context, ref monitor.KeyRef) (string, error) {
+	value, ok := recordedSecret[ref.Key]
+	if !ok {
+		return "", errors.New("no such key")
+	}
+	return value, nil
+}
+
+// overlongLine is a response that an agent discards, and for which it writes a marker.
+func overlongLine(time.Duration) string { return strings.Repeat("a", 20_000) }
 
 // startNodes starts the agents. Only the register needs node-4, which fills each part of its field more.
 func (r *recording) startNodes() {
@@ -98,22 +123,35 @@ func (r *recording) playStory() {
 	r.create(&apps.ReplicaSet{ObjectMeta: ownedBy("web-1", "Deployment", "web")})
 	early := map[string]*application{}
 	late := map[string]*application{}
+	discarded := map[string]*application{}
 	for _, node := range nodes {
 		r.launch(node, ownedBy("web-"+node, "ReplicaSet", "web-1"), "64Mi")
 		early[node] = r.deploy(node, "shop", "early-"+node)
 		late[node] = r.deploy(node, "shop", "late-"+node)
+		discarded[node] = r.deploy(node, "shop", "discarded-"+node)
 	}
+	r.startDatabases()
 	r.set(&core.Pod{ObjectMeta: ownedBy("unschedulable", "ReplicaSet", "web-1"), Status: core.PodStatus{Phase: core.PodPending}})
 	r.troubleNode4()
 
+	for _, node := range nodes { // These markers begin and end in a closed block.
+		discarded[node].serves(overlongLine)
+	}
+	r.advance(1400)
+	for _, node := range nodes {
+		discarded[node].serves(requests)
+	}
 	r.advance(1500) // These stale markers are in a closed block.
 	for _, node := range nodes {
 		r.undeploy(early[node])
 		r.crash(node, "web-"+node)
 	}
-	r.advance(1600) // This closes a block of changes, and stores the final batch of a scraper.
+	r.advance(1600)                 // This closes a block of changes, and stores the final batch of a scraper.
+	r.nodes["node-2"].powerLosses++ // It is released.Rebooted.
 	r.nodes["node-2"].restart(true)
 	r.listenTo(r.nodes["node-2"])
+	r.monitor("bank", "locked", lockedMonitor)
+	r.deploy("node-1", "bank", "refused")
 
 	muted := &apps.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "muted", UID: "muted"}}
 	muted.Annotations = r.annotate(state.KindDeployment, "muted",
@@ -127,8 +165,9 @@ func (r *recording) playStory() {
 	deleted.end()
 	r.forget("shop/muted-deleted")
 
-	r.advance(1900) // These stale markers are in an open block.
+	r.advance(1900) // These markers and stale markers are in an open block.
 	for _, node := range nodes {
+		discarded[node].serves(overlongLine)
 		late[node].serves(func(age time.Duration) string { return fmt.Sprintln(`http_requests_total{code="500"}`, age.Seconds()) })
 		r.crash(node, "web-"+node)
 	}
@@ -143,16 +182,33 @@ func (r *recording) playStory() {
 		key, text := brief.Annotation()
 		p.Annotations = map[string]string{key: text}
 	})
-	r.advance(2160)
-	r.destroy(released.Departed)
+	r.advance(2130)
+	r.powerOff(released.Departed) // Its remote targets move to the other nodes.
+	r.wait(reportAfter)
+	r.setReady(released.Departed, core.ConditionUnknown)
 	r.advance(2220)
+	r.remove(released.Departed)
 	r.forget("shop/unschedulable")
 	r.monitor(trustedNamespace, "full", fullMonitor)
 	r.deploy("node-1", trustedNamespace, "exporter")
 	r.advance(recordedUntil)
 }
 
-// troubleNode4 gives the node a time without samples, a wrong clock, a longer retention, and a second machine.
+// startDatabases starts so many remote targets that each node gets some.
+func (r *recording) startDatabases() {
+	var addresses []string
+	for range databases {
+		db := r.startExporter()
+		db.serves(func(age time.Duration) string {
+			return fmt.Sprintf("db_open 1\ndb_queries_total %v\n", 2*age.Seconds())
+		})
+		addresses = append(addresses, strconv.Quote(db.address.String()))
+	}
+	spec := fmt.Sprintf(remoteConfig, strings.Join(addresses, ","))
+	r.setMonitor(&monitor.Object{Kind: monitor.ScrapeConfig, Namespace: trustedNamespace, Name: "db", Spec: spec})
+}
+
+// troubleNode4 gives the node a time without samples, a wrong clock, a power loss, a longer retention, and a second machine.
 func (r *recording) troubleNode4() {
 	n := r.nodes["node-4"]
 	r.advance(150)
@@ -164,6 +220,9 @@ func (r *recording) troubleNode4() {
 	r.advance(450)
 	n.shift(-600)
 	n.retention = 0
+	n.restart(true)
+	r.advance(700)
+	n.powerLosses++
 	n.restart(true)
 	r.advance(1000)
 	r.destroy(n.name)
@@ -215,4 +274,5 @@ var recordedExpressions = []string{
 	`node_load1`, `sum by (mode) (rate(node_cpu_seconds_total[5m]))`, `container_cpu_cfs_throttled_periods_total`,
 	`http_requests_total`, `up{namespace=~".+"}`, `count by (code) (http_requests_total)`, `sum by (pod) (rate(http_requests_total[5m]))`,
 	`histogram_quantile(0.9, sum by (le) (rate(http_request_duration_seconds_bucket[5m])))`,
+	`db_open`, `sum(rate(db_queries_total[5m]))`, `quantile_over_time(0.5, node_load1[5m])`,
 }

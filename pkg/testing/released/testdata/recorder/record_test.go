@@ -277,8 +277,10 @@ func (r *recording) read(disk vfs.FS, name string) []byte {
 	return content
 }
 
-// recordedKinds are the kinds that the aggregator watches.
-var recordedKinds = []state.Kind{state.KindNode, state.KindPod, state.KindEvent, state.KindDeployment, state.KindReplicaSet}
+// recordedKinds are the kinds that the aggregator watches or writes.
+var recordedKinds = []state.Kind{
+	state.KindNode, state.KindPod, state.KindEvent, state.KindDeployment, state.KindReplicaSet, state.KindUnscraped, state.KindAlert,
+}
 
 // filter ends before the last segment of the cluster log.
 func (r *recording) filter() *state.Filter {

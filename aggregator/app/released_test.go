@@ -51,6 +51,7 @@ func TestUsersGoOn(t *testing.T) {
 		"/api/v1/workload", "/api/v1/workload/shop", "/api/v1/workload/shop/Deployment/cart",
 		"/api/v1/top/nodes", "/api/v1/top/namespaces", "/api/v1/top/workloads", "/api/v1/top/pods", "/api/v1/top/containers",
 		"/api/v1/read", "/api/v1/parse_query", "/api/v1/rules/replay", "/api/v1/alertmanagers", "/api/v1/targets", "/api/v1/scrape_pools",
+		"/api/v1/alerts/history", "/api/v1/silences", "/api/v1/growth", "/api/v1/retention", "/api/v1/volume", "/api/v1/volume/shop",
 		"/api/v1/status/config", "/api/v1/status/flags", "/api/v1/status/runtimeinfo", "/api/v1/status/tsdb",
 		"/prometheus/api/v1/query", "/strict/api/v1/query", "/prometheus/strict/api/v1/query",
 		"/api/v1/dashboard/nodes/node-1/metrics/cpu/usage_rate", "/api/v1/dashboard/namespaces/shop/pod-list/cart/metrics/memory/usage")

@@ -7,6 +7,7 @@ import (
 
 // Kubelets receive the token of rollcall-kubelet-reader, so it must have no right but nodes/stats.
 func TestKubeletReadersRights_Slow(t *testing.T) {
+	t.Parallel()
 	all := rendered(t, everything)
 	for key, o := range all {
 		bound := strings.Contains(text(t, map[string]any{"subjects": o["subjects"]}), "rollcall-kubelet-reader")

@@ -7,6 +7,7 @@ import (
 
 // Each value turns alerts on, and adds only its own flags and rights.
 func TestAlertValues_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string][]string{
 		"secret: hooks": {"--notify-file=/etc/rollcall/notify", "secretName: hooks"},
 		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']": {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},

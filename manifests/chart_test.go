@@ -134,6 +134,7 @@ func withPrerequisites(component string) string {
 // TestChartIsBase_Slow holds the two ways to install together: whoever changes one of them has
 // to change the other.
 func TestChartIsBase_Slow(t *testing.T) {
+	t.Parallel()
 	components, err := filepath.Glob("components/*")
 	if err != nil || len(components) == 0 {
 		t.Fatal(components, err)
@@ -278,6 +279,7 @@ var required = []string{"metricsApi.apiService.takeOver", "ingress.host", "httpR
 
 // TestValues_Slow checks that every value has an effect.
 func TestValues_Slow(t *testing.T) {
+	t.Parallel()
 	paths := map[string]bool{}
 	nothing := rendered(t, "")
 	for path, values := range alone {
@@ -309,6 +311,7 @@ func TestValues_Slow(t *testing.T) {
 }
 
 func TestPodMonitorOfUsage_Slow(t *testing.T) {
+	t.Parallel()
 	with := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true, usage: null}}") // as after --reuse-values
 	without := rendered(t, "prometheus: {enabled: true, podMonitor: {enabled: true, usage: false}}")
 	if len(without) != len(with)-1 || strings.Contains(fmt.Sprint(without), "rollcall-resource") {
@@ -344,6 +347,7 @@ func visit(path string, in map[string]any, f func(path string, in map[string]any
 
 // TestSchema_Slow checks that mistakes are found before anything is installed.
 func TestSchema_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"agent: {resource: {}}":                                         "additional properties 'resource' not allowed",
 		"persistence: {type: pvc}":                                      "value must be one of 'emptyDir', 'hostPath'",
@@ -371,6 +375,7 @@ func TestSchema_Slow(t *testing.T) {
 }
 
 func TestLint_Slow(t *testing.T) {
+	t.Parallel()
 	if out, err := tool(t, nil, "helm", "lint", "--strict", "chart"); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

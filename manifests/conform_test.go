@@ -90,6 +90,7 @@ func conform(t *testing.T, files ...string) error {
 
 // TestConform_Slow checks that objects are what the API server takes, whatever is installed.
 func TestConform_Slow(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	save := func(name, text string) string {
 		file := filepath.Join(dir, name+".yaml")

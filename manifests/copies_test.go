@@ -39,6 +39,7 @@ func empty(nodes int) map[string]any {
 
 // The chart replaces agents in place only if their history survives that.
 func TestUpdateStrategy_Slow(t *testing.T) {
+	t.Parallel()
 	const with, without = "--authority, --copies=2", "--authority"
 	for _, tt := range []struct {
 		name, values string
@@ -81,6 +82,7 @@ func TestUpdateStrategy_Slow(t *testing.T) {
 }
 
 func TestSizeLimit_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"copies: {count: 0}":                   "544Mi",
 		"copies: {maxDisk: 1Gi}":               "1312Mi",

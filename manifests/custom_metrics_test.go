@@ -17,6 +17,7 @@ const (
 // The chart takes autoscalers from another provider only with takeOver, whichever versions that
 // provider has registered. It leaves metrics.k8s.io alone.
 func TestCustomMetricsTakeOver_Slow(t *testing.T) {
+	t.Parallel()
 	const ours, theirs = "rollcall/rollcall-metrics-api", "monitoring/prometheus-adapter"
 	type apis = map[string]string
 	both := []string{customV1beta1, customV1beta2}
@@ -68,6 +69,7 @@ func TestCustomMetricsTakeOver_Slow(t *testing.T) {
 
 // takeOver of one group does not remove the guard of the other.
 func TestCustomMetricsGuard_Slow(t *testing.T) {
+	t.Parallel()
 	all := rendered(t, switches["metrics-api"]+"\ncustomMetrics: {enabled: true}")
 	for key, want := range map[string]bool{customV1beta1: true, apiService: false} {
 		annotated := field(all[key], "metadata", "annotations", "rollcall-metrics/guarded") != nil
@@ -84,6 +86,7 @@ func TestCustomMetricsGuard_Slow(t *testing.T) {
 }
 
 func TestCustomMetricsWindow_Slow(t *testing.T) {
+	t.Parallel()
 	for window, want := range map[string]bool{
 		"30s": true, "1m30s": true, "600s": true, "10m": true,
 		"29s": false, "601s": false, "10m1s": false, "1h": false, "120": false,
@@ -97,6 +100,7 @@ func TestCustomMetricsWindow_Slow(t *testing.T) {
 
 // The component works with each variant of its prerequisites, and fails without them.
 func TestCustomMetricsComponent_Slow(t *testing.T) {
+	t.Parallel()
 	got := parse(t, kustomize(t, "metrics-api-v1 scrape-two-weeks custom-metrics"))
 	want := rendered(t, "createNamespace: true\nretention: 2w\n"+switches["metrics-api-v1"]+"\n"+switches["custom-metrics"])
 	for key := range want {
@@ -116,6 +120,7 @@ func TestCustomMetricsComponent_Slow(t *testing.T) {
 }
 
 func TestNotesOnCustomMetrics_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"customMetrics: {enabled: true}":                                      "kubectl get apiservice v1beta1.custom.metrics.k8s.io",
 		"customMetrics: {enabled: true, apiService: {create: false}}":         "set customMetrics.apiService.create=true",

@@ -43,6 +43,7 @@ func sections(t *testing.T) (paths []string) {
 
 // A section without a value, such as one whose lines are all commented out, has its defaults.
 func TestEmptySections_Slow(t *testing.T) {
+	t.Parallel()
 	for _, program := range []string{"helm", "helm3"} {
 		t.Run(program, func(t *testing.T) {
 			want := rendered(t, "")
@@ -60,6 +61,7 @@ func TestEmptySections_Slow(t *testing.T) {
 
 // Any other key without a value is removed, or the error names it.
 func TestEmptyValues_Slow(t *testing.T) {
+	t.Parallel()
 	paths := []string{"agent.resources", "aggregator.resources"}
 	visit("", defaultValues(t), func(path string, _ map[string]any, _ string) { paths = append(paths, path) })
 	for _, path := range paths {

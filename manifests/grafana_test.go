@@ -54,6 +54,7 @@ func dataSource(t *testing.T, all objects) any {
 }
 
 func TestGrafanaInterval_Slow(t *testing.T) {
+	t.Parallel()
 	for scrape, want := range map[string]string{
 		"{interval: 1m}":                  "15s",
 		"{enabled: true}":                 "30s",
@@ -75,6 +76,7 @@ func TestGrafanaInterval_Slow(t *testing.T) {
 }
 
 func TestGrafanaNamespace_Slow(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		grafana, namespace string
 		configMaps         int
@@ -101,6 +103,7 @@ func TestGrafanaNamespace_Slow(t *testing.T) {
 
 // The values for Grafana's chart repeat the settings of our chart's data source.
 func TestGrafanaValuesMatchRecipe_Slow(t *testing.T) {
+	t.Parallel()
 	values := read(t, readRecipe(t, "grafana-values.yaml"))
 	got := field(values, "datasources", "default.yaml", "datasources").([]any)[0]
 	want := dataSource(t, rendered(t, readRecipe(t, "values-replace.yaml")))

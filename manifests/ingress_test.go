@@ -14,6 +14,7 @@ var routes = map[string]string{
 
 // A route forwards to port 8000 only if its own value unauthenticated is set.
 func TestRouteBackend_Slow(t *testing.T) {
+	t.Parallel()
 	const authenticated, open = "name: rollcall-metrics-api", "name: rollcall-aggregator"
 	for _, tt := range []struct{ kind, values, want string }{
 		{"Ingress", "metricsApi.enabled=true", authenticated},
@@ -40,6 +41,7 @@ func TestRouteBackend_Slow(t *testing.T) {
 }
 
 func TestRouteErrors_Slow(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ kind, values, want string }{
 		{"Ingress", "metricsApi.enabled=false", "ingress.enabled needs the authenticated port"},
 		{"HTTPRoute", "metricsApi.enabled=false", "httpRoute.enabled needs the authenticated port"},
@@ -57,6 +59,7 @@ func TestRouteErrors_Slow(t *testing.T) {
 }
 
 func TestLinksLeadToTheRoute_Slow(t *testing.T) {
+	t.Parallel()
 	for kind, route := range routes {
 		for externalURL, want := range map[string]string{"": "https://example.com", "https://sso.example.com": "https://sso.example.com"} {
 			out, err := helm(t, "{metricsApi: {enabled: true}, alerts: {enabled: true}}", "--set", route, "--set", "alerts.externalURL="+externalURL)
@@ -72,6 +75,7 @@ func TestLinksLeadToTheRoute_Slow(t *testing.T) {
 
 // A gateway that does not support timeouts may reject a route with them, so there are none by default.
 func TestRouteTimeouts_Slow(t *testing.T) {
+	t.Parallel()
 	for timeouts, want := range map[string]string{"{}": "<nil>", "{request: 150s}": "map[request:150s]"} {
 		out, err := helm(t, "httpRoute: {unauthenticated: true, timeouts: "+timeouts+"}", "--set", routes["HTTPRoute"])
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 // The notes warn of reboots if the history is in an emptyDir, and name a remedy that the chart accepts.
 func TestNotesOnReboots_Slow(t *testing.T) {
+	t.Parallel()
 	for values, remedy := range map[string]string{
 		"":                                      "set persistence.type=hostPath",
 		"copies: {count: 0}":                    "set persistence.type=hostPath",
@@ -24,6 +25,7 @@ func TestNotesOnReboots_Slow(t *testing.T) {
 }
 
 func TestNotesOnRetention_Slow(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		values, want string
 		recommends   bool
@@ -48,6 +50,7 @@ func TestNotesOnRetention_Slow(t *testing.T) {
 }
 
 func TestNotesOnSmallVolume_Slow(t *testing.T) {
+	t.Parallel()
 	for persistence, want := range map[string]bool{
 		"{}":                                 false,
 		"{sizeLimit: 512Mi}":                 true,
@@ -62,6 +65,7 @@ func TestNotesOnSmallVolume_Slow(t *testing.T) {
 }
 
 func TestNotesOnScraping_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]bool{"": false, switches["scrape"]: true} {
 		if notes := notesFor(t, values); strings.Contains(notes, "kubectl rollcall targets") != want {
 			t.Errorf("%q: want the command: %t, got\n%s", values, want, notes)
@@ -70,6 +74,7 @@ func TestNotesOnScraping_Slow(t *testing.T) {
 }
 
 func TestNotesOnCRDs_Slow(t *testing.T) {
+	t.Parallel()
 	const both = "{scrape: {enabled: true}, alerts: {prometheusRules: true}}"
 	type kinds = map[string][]string
 	v1 := []string{"ServiceMonitor", "PodMonitor", "Probe", "PrometheusRule"}
@@ -116,6 +121,7 @@ var offered = regexp.MustCompile(`(?m)^   (\S.*\S)  +([\w.]+=\w+(?:,[\w.]+=\w+)*
 
 // The values that the notes offer are accepted, and each removes its feature from the list.
 func TestNotesOnFeaturesThatAreOff_Slow(t *testing.T) {
+	t.Parallel()
 	const withoutDefaults = "{states: {enabled: false}, sources: {proc: false}}"
 	lines := offered.FindAllStringSubmatch(notesFor(t, withoutDefaults), -1)
 	if len(lines) < 10 {
@@ -130,6 +136,7 @@ func TestNotesOnFeaturesThatAreOff_Slow(t *testing.T) {
 }
 
 func TestNotesOnAccess_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"alerts: {secret: receivers}": "create secret generic receivers",
 		"{metricsApi: {enabled: true}, ingress: {enabled: true, host: example.com}}":                    "The page is at https://example.com",

@@ -5,6 +5,7 @@ import "testing"
 // Without tolerations of its own, the aggregator of a dead node would be replaced only after 300 s.
 // TestChartIsBase_Slow extends this to the base.
 func TestAggregatorLeavesADeadNode_Slow(t *testing.T) {
+	t.Parallel()
 	const maxSeconds = 15
 	tolerations, _ := field(rendered(t, "")[aggregators], "spec", "template", "spec", "tolerations").([]any)
 	seconds := map[any]any{}

@@ -18,6 +18,7 @@ func field(value any, path ...string) any {
 
 // In a shared namespace, Rollcall leaves the other pods and the Namespace alone.
 func TestSharedNamespace_Slow(t *testing.T) {
+	t.Parallel()
 	chart, err := helm(t, everything, "--namespace", "kube-system", "--set", "createNamespace=false,dashboard.namespace=kube-system")
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +52,7 @@ func TestSharedNamespace_Slow(t *testing.T) {
 
 // OpenShift rejects pods that set an ID.
 func TestOpenShift_Slow(t *testing.T) {
+	t.Parallel()
 	chart, err := helm(t, "{openShift: true, dashboard: {enabled: true}}")
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ func readRecipe(t *testing.T, name string) string {
 
 // A recipe's comment states the disk space that the chart derives from its values.
 func TestRecipeStatesItsDiskSpace_Slow(t *testing.T) {
+	t.Parallel()
 	recipe := readRecipe(t, "values-replace.yaml")
 	stated := regexp.MustCompile(`up to [\d.]+ GiB of disk`).FindString(recipe)
 	if notes := notesFor(t, recipe); stated == "" || !strings.Contains(notes, stated) {
@@ -30,6 +31,7 @@ func TestRecipeStatesItsDiskSpace_Slow(t *testing.T) {
 
 // The recipe replace avoids double series and double alerts. The chart's defaults keep their released behaviour.
 func TestOnlyRecipeFollowsTheStack_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		readRecipe(t, "values-replace.yaml"):                         "--scrape-annotations=false --alert-twins=stack",
 		"{scrape: {enabled: true}, alerts: {prometheusRules: true}}": "",

@@ -46,7 +46,10 @@ func render(t *testing.T, chart, values string) (string, error) {
 }
 
 // Values that a released chart accepts still render, and give at least the objects that they gave.
-func TestReleasedValues_Slow(t *testing.T) { eachReleasedChart(t, testReleasedValues) }
+func TestReleasedValues_Slow(t *testing.T) {
+	t.Parallel()
+	eachReleasedChart(t, testReleasedValues)
+}
 
 func testReleasedValues(t *testing.T, c releasedChart) {
 	compare := func(name, values, before string) {
@@ -96,7 +99,10 @@ func testReleasedValues(t *testing.T, c releasedChart) {
 }
 
 // With --reuse-values, Helm replaces values.yaml with that of the installed chart.
-func TestReleasedDefaults_Slow(t *testing.T) { eachReleasedChart(t, testReleasedDefaults) }
+func TestReleasedDefaults_Slow(t *testing.T) {
+	t.Parallel()
+	eachReleasedChart(t, testReleasedDefaults)
+}
 
 func testReleasedDefaults(t *testing.T, c releasedChart) {
 	chart := t.TempDir()

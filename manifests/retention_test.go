@@ -18,6 +18,7 @@ func retentionSettings(t *testing.T, all objects) string {
 }
 
 func TestRetention_Slow(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"retention: 1d":      "30 544Mi",
 		"retention: null":    "30 544Mi",
@@ -40,6 +41,7 @@ func TestRetention_Slow(t *testing.T) {
 }
 
 func TestInvalidRetention_Slow(t *testing.T) {
+	t.Parallel()
 	for want, values := range map[string][]string{
 		"such as 36h, 14d or 2w": {"14", "0", "0d", "-1d", "1.5d", "014d", "1m", "2 weeks", "14D", "false", "[14d]", "99999999999999999999d"},
 		"longer than 366d":       {"367d", "53w"},
@@ -53,6 +55,7 @@ func TestInvalidRetention_Slow(t *testing.T) {
 }
 
 func TestTwoWeeksWithOtherComponents_Slow(t *testing.T) {
+	t.Parallel()
 	for _, other := range []string{"persistent", "hand-over", "kubelet-metrics", "node-host", "no-node-proc", "openshift", "remote-write"} {
 		want := retentionSettings(t, rendered(t, "retention: 2w\n"+switches[other]))
 		for _, components := range []string{"two-weeks " + other, other + " two-weeks"} {

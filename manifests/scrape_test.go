@@ -27,6 +27,7 @@ func flagsWith(workload map[string]any, prefixes ...string) string {
 }
 
 func TestScrapeValuesNeedEnabled_Slow(t *testing.T) {
+	t.Parallel()
 	const values = `
 scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 1, maxNamespaceSeries: 1, diskPerDay: 1Gi}
 alerts: {trustedNamespaces: [a]}`
@@ -36,6 +37,7 @@ alerts: {trustedNamespaces: [a]}`
 }
 
 func TestScrapeFlags_Slow(t *testing.T) {
+	t.Parallel()
 	const trusted = "--scrape --alert-trusted-namespaces=a,b"
 	for _, tt := range []struct{ name, scrape, alerts, agent, aggregator string }{
 		{"defaults", "", "", "--scrape", "--scrape"},
@@ -64,6 +66,7 @@ func TestScrapeFlags_Slow(t *testing.T) {
 }
 
 func TestScrapeDisk_Slow(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ scrape, others, want string }{
 		{"", "", "288Mi 768Mi 30 1312Mi"},
 		{"diskPerDay: null", "", "288Mi 768Mi 30 1312Mi"},
@@ -82,6 +85,7 @@ func TestScrapeDisk_Slow(t *testing.T) {
 }
 
 func TestScrapeMemory_Slow(t *testing.T) {
+	t.Parallel()
 	for resources, want := range map[string]string{
 		"{}":                         "64Mi 256Mi",
 		"{limits: {memory: 1Gi}}":    "64Mi 1Gi",
@@ -103,6 +107,7 @@ func TestScrapeMemory_Slow(t *testing.T) {
 // Targets receive the token of rollcall-scraper, so it must have no right but to metrics. Aggregators
 // must gain no right to Secrets, and agents none at all.
 func TestScrapeRights_Slow(t *testing.T) {
+	t.Parallel()
 	want := read(t, `
 ServiceAccount rollcall/rollcall-scraper: {automountServiceAccountToken: false}
 ClusterRole /rollcall-scraper:
@@ -141,6 +146,7 @@ RoleBinding rollcall/rollcall-scrape:
 
 // Both components give the chart's pods in either order with each other component that changes pods.
 func TestScrapeWithOtherComponents_Slow(t *testing.T) {
+	t.Parallel()
 	others := []string{
 		"persistent", "hand-over", "host-network", "no-states", "kubelet-metrics", "node-host", "no-node-proc", "openshift",
 		"remote-write", "agentless", "metrics-api", "alerts-prometheus-rules",
@@ -175,6 +181,7 @@ func normalized(t *testing.T, workload map[string]any) string {
 }
 
 func TestScrapeWithoutStates_Slow(t *testing.T) {
+	t.Parallel()
 	all := rendered(t, switches["scrape"]+"\n"+switches["no-states"])
 	const want = "--record-states=false --watch-pods"
 	if got := flagsWith(all[aggregators], "--watch-pods", "--record-states"); got != want {
@@ -184,6 +191,7 @@ func TestScrapeWithoutStates_Slow(t *testing.T) {
 
 // The later component's budgets would silently replace those of the earlier one.
 func TestScrapeRefusesTwoWeeks_Slow(t *testing.T) {
+	t.Parallel()
 	for _, components := range []string{"scrape two-weeks", "two-weeks scrape", "scrape-two-weeks two-weeks", "two-weeks scrape-two-weeks"} {
 		_, err := tool(t, nil, "kustomize", "build", overlay(t, components))
 		if err == nil || !strings.Contains(err.Error(), "with scrape-two-weeks") {
@@ -194,6 +202,7 @@ func TestScrapeRefusesTwoWeeks_Slow(t *testing.T) {
 
 // A target may be on another node or outside the cluster, and may have the name of a Service.
 func TestAgentsCanReachAnyTarget_Slow(t *testing.T) {
+	t.Parallel()
 	for _, values := range []string{everything, switches["scrape"] + "\n" + switches["host-network"]} {
 		all := rendered(t, values)
 		for key, o := range all {

@@ -11,6 +11,7 @@ const agentRole = "ClusterRole /rollcall-agent"
 
 // The components for sources work in any order, and with the others that change pods.
 func TestSourcesCombine_Slow(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ components, values string }{
 		{"persistent host-network", "persistence: {type: hostPath}\naggregator: {hostNetwork: true}"},
 		{"openshift remote-write", "openShift: true\nremoteWrite: {secret: rollcall-remote-write}"},
@@ -32,6 +33,7 @@ func TestSourcesCombine_Slow(t *testing.T) {
 
 // Each source gets only what it needs.
 func TestSourcesRights_Slow(t *testing.T) {
+	t.Parallel()
 	for component, want := range map[string][]string{
 		"":                {"--sources=proc", "enforce: restricted"},
 		"no-node-proc":    {"enforce: restricted"},

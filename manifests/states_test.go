@@ -10,6 +10,7 @@ const statesRole = "ClusterRole /rollcall-states"
 
 // Recording needs only list and watch. Turning it off removes those rights, and changes nothing for agents.
 func TestStatesRights_Slow(t *testing.T) {
+	t.Parallel()
 	on, off := rendered(t, ""), rendered(t, switches["no-states"])
 	for _, rule := range on[statesRole]["rules"].([]any) {
 		if verbs := rule.(map[string]any)["verbs"]; !reflect.DeepEqual(verbs, []any{"list", "watch"}) {
@@ -30,6 +31,7 @@ func TestStatesRights_Slow(t *testing.T) {
 
 // metrics.k8s.io keeps its own right to watch Pods, in either order of the components.
 func TestMetricsAPIWithoutStates_Slow(t *testing.T) {
+	t.Parallel()
 	for _, components := range []string{"no-states metrics-api", "metrics-api no-states"} {
 		all := parse(t, kustomize(t, components))
 		deployment, role := text(t, all[aggregators]), text(t, all["ClusterRole /rollcall-metrics-api"])

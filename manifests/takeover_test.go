@@ -92,6 +92,7 @@ func connected(t *testing.T, registered map[string]string, more ...map[string]an
 // The chart replaces another Service's APIService only with takeOver, and never renders the
 // fields that aggregators write.
 func TestTakeOver_Slow(t *testing.T) {
+	t.Parallel()
 	const ours, theirs = "rollcall/rollcall-metrics-api", "kube-system/metrics-server"
 	type apis = map[string]string
 	tests := []struct {
@@ -155,6 +156,7 @@ func TestTakeOver_Slow(t *testing.T) {
 // The chart renders the guard only if it can neither check the APIService nor may take it over.
 // TestChart in e2e/cluster applies the guard to a real API server.
 func TestGuard_Slow(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		name, program, values string
 		connected, want       bool

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -17,7 +16,6 @@ import (
 	// The fleet is made of these. Without them here, go test would repeat results of before they changed.
 	_ "github.com/rollcall-metrics/rollcall/agent/app"
 	_ "github.com/rollcall-metrics/rollcall/aggregator/app"
-	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
 )
 
 // A fleet is a running rollcall-fleet.
@@ -31,21 +29,26 @@ type fleet struct {
 }
 
 // startFleet runs three nodes with 20 minutes of history.
-func startFleet(t *testing.T, flags ...string) *fleet {
+func startFleet(t *testing.T, network int, flags ...string) *fleet {
 	t.Helper()
-	return runFleet(t, append([]string{"--nodes=3", "--pods=20", "--backfill=20m"}, flags...)...)
+	return runFleet(t, network, append([]string{"--nodes=3", "--pods=20", "--backfill=20m"}, flags...)...)
 }
 
-// runFleet runs rollcall-fleet with one aggregator until the test ends.
-func runFleet(t *testing.T, flags ...string) *fleet {
+// runFleet runs rollcall-fleet with one aggregator until the test ends. Its addresses are in
+// 127.network.0.0/16, which no other test may use.
+//
+// It calls t.Parallel once the fleet is ready. The fleets therefore start one at a time, because each
+// must be ready within a deadline, and their tests then run side by side.
+func runFleet(t *testing.T, network int, flags ...string) *fleet {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "fleet")
-	if err := child.Build(t.Context(), program, "../../fleet"); err != nil {
+	program, err := buildFleet()
+	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fleet{t: t, page: "http://127.50.255.1:8000", admin: "http://127.50.255.1:8090"}
-	cmd := exec.CommandContext(t.Context(), program, "--aggregators=1", "--network=127.50.0.0/16",
-		"--listen="+strings.TrimPrefix(f.page, "http://"), "--admin="+strings.TrimPrefix(f.admin, "http://"), "--data="+t.TempDir())
+	host := fmt.Sprintf("127.%d.255.1", network)
+	f := &fleet{t: t, page: "http://" + host + ":8000", admin: "http://" + host + ":8090"}
+	cmd := exec.CommandContext(t.Context(), program, "--aggregators=1", fmt.Sprintf("--network=127.%d.0.0/16", network),
+		"--listen="+host+":8000", "--admin="+host+":8090", "--data="+t.TempDir())
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	out, err := cmd.StdoutPipe()
@@ -72,6 +75,7 @@ func runFleet(t *testing.T, flags ...string) *fleet {
 				for lines.Scan() { // so that it can go on printing
 				}
 			}()
+			t.Parallel()
 			return f
 		}
 	}

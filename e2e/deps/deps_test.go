@@ -2,6 +2,7 @@ package deps
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -57,7 +58,6 @@ func TestDirection(t *testing.T) {
 		{"the authority does not need PromQL", "aggregator/pki", []string{"aggregator/promql"}, true},
 		{"the authenticated port does not need metrics.k8s.io", "aggregator/api/secure", []string{"aggregator/api/metricsapi"}, false},
 	}
-	noteSources(t)
 	built, tested := load(t, false), load(t, true)
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
@@ -92,7 +92,6 @@ var layers = [][]string{
 
 // A folder of the aggregator may import only those of lower layers, also in its tests.
 func TestNoImportRunsUpward(t *testing.T) {
-	noteSources(t)
 	g := load(t, true)
 	layerOf := map[string]int{}
 	for i, folders := range layers {
@@ -128,7 +127,6 @@ func TestNoImportRunsUpward(t *testing.T) {
 // Each app package wires one binary. Only that binary's main package, the app package's own
 // subpackages, the plugin's trial and e2e may import it, also in tests.
 func TestOnlyMainImportsApp(t *testing.T) {
-	noteSources(t)
 	g := load(t, true)
 	for _, binary := range []string{"agent", "aggregator"} {
 		app := binary + "/app"
@@ -146,7 +144,6 @@ func TestOnlyMainImportsApp(t *testing.T) {
 
 // A protocol that sent its own requests to agents would bypass the scope and the planner.
 func TestProtocolsQueryThroughTheFleet(t *testing.T) {
-	noteSources(t)
 	g := load(t, false)
 	for _, target := range []string{"aggregator/fleet/agents", "aggregator/fleet/fanout"} {
 		if len(g.below(target)) == 0 {
@@ -172,7 +169,11 @@ func TestBinariesExist(t *testing.T) {
 
 func TestModelNeedsOnlyPrometheusLabels(t *testing.T) {
 	const matchers = "github.com/prometheus/prometheus/model/labels"
-	for _, path := range strings.Fields(list(t, "-f", `{{join .Imports " "}}`, "./pkg/model")) {
+	imports, ok := load(t, false)[module+"pkg/model"]
+	if !ok {
+		t.Fatal("there is no package pkg/model: was it moved? Then move the rule")
+	}
+	for _, path := range imports {
 		if isStandard := !strings.Contains(path, "."); !isStandard && path != matchers {
 			t.Errorf("pkg/model imports %s", path)
 		}
@@ -184,7 +185,11 @@ func TestModelNeedsOnlyPrometheusLabels(t *testing.T) {
 func TestModulesShareClientGo_Slow(t *testing.T) {
 	testenv.Slow(t, "downloads what other modules need")
 	versions := func(dir string) []string {
-		all := strings.Fields(list(t, "-C", dir, "-deps", "-f", "{{with .Module}}{{.Path}}@{{.Version}}{{end}}", "k8s.io/client-go/kubernetes"))
+		out, err := goList("-C", dir, "-deps", "-f", "{{with .Module}}{{.Path}}@{{.Version}}{{end}}", "k8s.io/client-go/kubernetes")
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := strings.Fields(out)
 		slices.Sort(all)
 		return slices.Compact(all)
 	}
@@ -199,27 +204,24 @@ func TestModulesShareClientGo_Slow(t *testing.T) {
 	}
 }
 
-// list runs go list in the module's root.
-func list(t *testing.T, args ...string) string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
+// goList runs go list in the module's root.
+func goList(args ...string) (string, error) {
+	cmd := exec.Command("go", append([]string{"list"}, args...)...)
 	cmd.Dir = filepath.Join("..", "..")
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-			t.Fatalf("%v: %v\n%s", cmd, err, exit.Stderr)
-		}
-		t.Fatalf("%v: %v", cmd, err)
+		return "", fmt.Errorf("%v: %w\n%s", cmd, err, &stderr)
 	}
-	return string(out)
+	return string(out), nil
 }
 
 // noteSources looks at every Go file of the module. go test reuses a result
 // until a file changes that the test itself has looked at; what go list reads
 // does not count.
-func noteSources(t *testing.T) {
-	t.Helper()
-	err := filepath.WalkDir(filepath.Join("..", ".."), func(path string, d fs.DirEntry, err error) error {
+func noteSources() error {
+	return filepath.WalkDir(filepath.Join("..", ".."), func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil // Other packages' tests make and remove files.
@@ -233,7 +235,4 @@ func noteSources(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -3,6 +3,7 @@ package deps
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -11,16 +12,28 @@ const module = "github.com/rollcall-metrics/rollcall/"
 // A graph has every package that this module is built from, with its imports.
 type graph map[string][]string
 
-// load asks the go command for the graph, with or without what tests import.
+// listImports runs go list once for all tests. Each line has a package and its imports, separated by tabs.
+var listImports = sync.OnceValues(func() (string, error) {
+	if err := noteSources(); err != nil {
+		return "", err
+	}
+	return goList("-deps", "-test", "-f", `{{.ImportPath}}{{"\t"}}{{join .Imports "\t"}}`, "./...")
+})
+
+// load returns the graph, with or without the imports of tests.
 func load(t *testing.T, tests bool) graph {
 	t.Helper()
-	args := []string{"-deps", "-f", `{{.ImportPath}}{{"\t"}}{{join .Imports "\t"}}`}
-	if tests {
-		args = append(args, "-test")
+	lines, err := listImports()
+	if err != nil {
+		t.Fatal(err)
 	}
 	g := graph{}
-	for line := range strings.Lines(list(t, append(args, "./...")...)) {
+	for line := range strings.Lines(lines) {
 		fields := strings.Split(strings.TrimSpace(line), "\t")
+		isForTest := strings.Contains(fields[0], " ") || strings.HasSuffix(fields[0], ".test")
+		if isForTest && !tests {
+			continue
+		}
 		for i, f := range fields {
 			// A package built for a test is "path [of the test]".
 			fields[i], _, _ = strings.Cut(f, " ")
@@ -84,7 +97,7 @@ func (g graph) chain(roots []string, target string) []string {
 // under tells whether p is path or below it; path without a host is relative
 // to the module.
 func under(p, path string) bool {
-	if !strings.Contains(strings.Split(path, "/")[0], ".") {
+	if host, _, _ := strings.Cut(path, "/"); !strings.Contains(host, ".") {
 		path = module + path
 	}
 	return p == path || strings.HasPrefix(p, path+"/")

@@ -89,6 +89,7 @@ func TestSeriesSelection(t *testing.T) {
 }
 
 func TestSeriesPassPromtool(t *testing.T) {
+	testenv.OptionalProgram(t, "promtool")
 	if _, err := exec.LookPath("promtool"); err != nil {
 		testenv.Missing(t, "promtool is not installed")
 	}

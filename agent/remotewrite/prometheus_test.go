@@ -65,9 +65,32 @@ func TestPrometheus(t *testing.T) {
 
 	got := &receiver{got: askPrometheus(t, `{cluster!=""}[3h]`)}
 	got.check(t, n.want)
-	if s.status.Refused > 0 || s.version != v1 {
-		t.Errorf("%d samples were refused, version %v", s.status.Refused, s.version)
+	if s.status.Refused > 0 {
+		t.Errorf("%d samples were refused", s.status.Refused)
 	}
+	if want := newestVersion(t, store); s.version != want {
+		t.Errorf("the sender uses version %v of the protocol, want %v", s.version, want)
+	}
+}
+
+// newestVersion returns the newest version of the protocol that a Prometheus accepts. Releases that accept
+// version 2 list its message in a flag.
+func newestVersion(t *testing.T, store *promtest.Server) version {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+	resp, err := client.Get(store.URL + "/api/v1/status/flags")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var flags struct{ Data map[string]string }
+	if err := json.NewDecoder(resp.Body).Decode(&flags); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(flags.Data["web.remote-write-receiver.accepted-protobuf-messages"], "io.prometheus.write.v2.Request") {
+		return v2
+	}
+	return v1
 }
 
 // A Prometheus without an out-of-order window rejects old history in words that the sender

@@ -130,6 +130,7 @@ func observe(t *testing.T, g *generated, groups []rule.Group) (alerts [][]Alert)
 
 // The manager's alerts at each evaluation are the expectations of a test that promtool runs.
 func TestEqualToPrometheus(t *testing.T) {
+	testenv.OptionalProgram(t, "promtool")
 	promtool, err := exec.LookPath(cmp.Or(os.Getenv("ROLLCALL_PROMTOOL"), "promtool"))
 	if err != nil {
 		testenv.Missing(t, err)

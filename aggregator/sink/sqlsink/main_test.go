@@ -70,6 +70,7 @@ func onEach(t *testing.T, test func(*testing.T, *database)) {
 
 func newDatabase(t testing.TB, on *server) *database {
 	t.Helper()
+	testenv.OptionalProgram(t, "a database")
 	on.start.Do(func() { on.Server, on.err = on.new() })
 	if errors.Is(on.err, sqltest.ErrMissing) {
 		testenv.Missing(t, on.err)

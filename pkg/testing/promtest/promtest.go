@@ -38,6 +38,7 @@ type Server struct {
 // installed, and closes the server when the test ends.
 func Run(t testing.TB, address, config string, args ...string) *Server {
 	t.Helper()
+	testenv.OptionalProgram(t, "Prometheus")
 	s, err := New(address, config, args...)
 	if errors.Is(err, ErrMissing) {
 		testenv.Missing(t, err)

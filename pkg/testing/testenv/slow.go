@@ -15,7 +15,7 @@ func Slow(t testing.TB, reason string) {
 	if !strings.HasSuffix(name, "_Slow") && !strings.HasSuffix(name, "_Release") {
 		t.Fatalf("%s is slow, so its name must end in _Slow or _Release: it %s", name, reason)
 	}
-	if testing.Short() { //nolint:forbidigo // This is the only permitted call.
+	if testing.Short() { //nolint:forbidigo // Only this package may call it.
 		t.Skip(reason)
 	}
 }

@@ -14,7 +14,7 @@ jobs:
   chart:
     uses: ./.github/workflows/steps.yml
     with:
-      steps: test-long
+      steps: test-chart
   installations:
     uses: ./.github/workflows/steps.yml
     with:

@@ -75,11 +75,11 @@ test-simulated: ### run the other short tests of e2e/simulated
 PRODUCT    := ./agent ./aggregator ./pkg
 CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
 # These tests of such packages mostly compute, and would double the time.
-COMPUTING  := TestBackfillRate TestCallersSeeTheirOwn TestCopiesConform TestCrashesInAHandOver \
-	TestDigestAfterAnOutage_Slow TestEncodingIsKubernetes TestEveryMetricInEveryForm \
-	TestFormatsGiveTheSameResults TestFullMailboxDelaysNoOtherRecipient_Slow TestHostileBodies TestMaxDisk \
-	TestMetamorphic TestRefusedMessagesDelayNoOtherGroup_Slow TestStaleMarkers \
-	TestWebhookGetsTheStartAndEndOfEachAlert
+COMPUTING  := TestBackfillRate TestCallersSeeTheirOwn TestCopiesConform TestCrashesInAHandOver_Slow \
+	TestDigestAfterAnOutage_Slow TestEncodingIsKubernetes TestEncodingIsKubernetes_Slow \
+	TestEveryMetricInEveryForm TestFormatsGiveTheSameResults TestFullMailboxDelaysNoOtherRecipient_Slow \
+	TestHostileBodies TestMaxDisk TestMetamorphic TestMetamorphic_Slow \
+	TestRefusedMessagesDelayNoOtherGroup_Slow TestStaleMarkers TestWebhookGetsTheStartAndEndOfEachAlert
 RACE_TEST  := CGO_ENABLED=1 $(BUSY_TEST) -race
 CHANGED     = $(addprefix ./, $(shell git diff --no-renames --name-only $(SINCE) && git ls-files --others --exclude-standard || echo go.mod))
 # All packages count as changed if a library has, or if git fails.
@@ -171,7 +171,7 @@ test-scale: ### test 5000 nodes with faults, and gossip with 300 members, for 20
 	ROLLCALL_NODES=$(SCALE_NODES) ROLLCALL_SCALE=$(SCALE_GOSSIP) $(SOAK_TEST) -p 1 -run '^(TestUnderFire|TestScale)$$' ./e2e/fleet ./e2e/live/gossip
 
 test-random: ### test the ring with damaged files, and with random faults for SOAK (1h); then queries of random fleets
-	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles_Slow|TestMetamorphic)$$' ./agent/ring
+	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles_Slow|TestMetamorphic_Slow)$$' ./agent/ring
 	$(SOAK_TEST) -run '^TestAnswersAreTrue$$' ./e2e/simulated -seed $$(date +%s) -seeds 200
 	$(SOAK_TEST) -run '^TestScrapedResultsAreTrueAndAvailable$$' ./e2e/simulated -seed $$(date +%s) -seeds 20
 

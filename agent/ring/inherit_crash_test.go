@@ -11,11 +11,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestCrashesInAHandOver crashes a ring at every change of its disk while it takes over
+// TestCrashesInAHandOver_Slow crashes a ring at every change of its disk while it takes over
 // another one's history. Then it has its own or the other's, and never a part.
-func TestCrashesInAHandOver(t *testing.T) {
+func TestCrashesInAHandOver_Slow(t *testing.T) {
+	testenv.Slow(t, "opens a ring after each crash")
 	rng := rand.New(rand.NewPCG(1, 1))
 	cfg := ring.Config{Dir: "node/ring", Node: "node-1", Resolution: seconds(300), Retention: seconds(24 * 3600), Tune: small, SyncWrites: true}
 	from := cfg

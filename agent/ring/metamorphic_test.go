@@ -1,6 +1,7 @@
 package ring_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,24 +16,27 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // TestMetamorphic does random things to a ring, in random order, and compares
 // what it answers with a plain list of what it was given. A failure names the
 // seed; with ROLLCALL_SEED=seed the same operations are done again (only
-// Pebble's background work goes its own ways). With ROLLCALL_SOAK=1h it goes
-// on with new seeds for that long: make soak.
+// Pebble's background work goes its own ways).
 func TestMetamorphic(t *testing.T) {
-	if s := os.Getenv("ROLLCALL_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		newRun(seed).do(t)
-		return
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROLLCALL_SEED"), "0"), 10, 64)
+	if err != nil {
+		t.Fatal(err)
 	}
+	newRun(seed).do(t)
+}
+
+// TestMetamorphic_Slow tries other seeds. With ROLLCALL_SOAK=1h it goes on with
+// random seeds for that long: make soak.
+func TestMetamorphic_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more seeds")
 	var total counts
-	for seed := range uint64(metamorphicSeeds) {
+	for seed := uint64(1); seed < metamorphicSeeds; seed++ {
 		total.add(newRun(seed).do(t))
 	}
 	began, reported := time.Now(), time.Now()
@@ -130,7 +134,7 @@ func (r *run) do(t *testing.T) counts {
 			err = r.recover()
 		}
 		if err != nil {
-			t.Fatalf("seed %d: %v\nthe last operations:\n\t%s\nROLLCALL_SEED=%d go test -race -run TestMetamorphic ./agent/ring does this again",
+			t.Fatalf("seed %d: %v\nthe last operations:\n\t%s\nROLLCALL_SEED=%d go test -race -run TestMetamorphic$ ./agent/ring does this again",
 				r.seed, err, strings.Join(r.log[max(0, len(r.log)-40):], "\n\t"), r.seed)
 		}
 		r.ops++

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // someText is a name as Kubernetes has them, or whatever else a node may send.
@@ -58,11 +59,18 @@ func someList(r *rand.Rand) *podList {
 }
 
 // Lists are, byte for byte, what k8s.io/apimachinery makes of the API's objects.
-func TestEncodingIsKubernetes(t *testing.T) {
+func TestEncodingIsKubernetes(t *testing.T) { testEncodingIsKubernetes(t, 30) }
+
+func TestEncodingIsKubernetes_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more seeds")
+	testEncodingIsKubernetes(t, 300)
+}
+
+func testEncodingIsKubernetes(t *testing.T, seeds uint64) {
 	scheme := newScheme()
 	codecs := serializer.NewCodecFactory(scheme)
 	streaming := serializer.NewCodecFactory(scheme, serializer.WithStreamingCollectionEncodingToJSON(), serializer.WithStreamingCollectionEncodingToProtobuf())
-	for seed := range uint64(300) {
+	for seed := range seeds {
 		l := someList(rand.New(rand.NewPCG(seed, 1)))
 		for _, factory := range []serializer.CodecFactory{codecs, streaming} {
 			for _, info := range factory.SupportedMediaTypes() {

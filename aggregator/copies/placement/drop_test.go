@@ -11,12 +11,20 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // TestTwoViewsKeepTheLastCopy runs two aggregators that disagree about which nodes are leaving, poll
 // rarely, and whose orders are delayed or lost. Budgets keep changing, so both keep dropping copies.
 // No holder dies, so no history may be lost.
-func TestTwoViewsKeepTheLastCopy(t *testing.T) {
+func TestTwoViewsKeepTheLastCopy(t *testing.T) { testTwoViewsKeepTheLastCopy(t, 4) }
+
+func TestTwoViewsKeepTheLastCopy_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more seeds")
+	testTwoViewsKeepTheLastCopy(t, 20)
+}
+
+func testTwoViewsKeepTheLastCopy(t *testing.T, seeds int) {
 	type aggregator struct {
 		last    result
 		reports map[string]*inventory.Agent
@@ -25,7 +33,7 @@ func TestTwoViewsKeepTheLastCopy(t *testing.T) {
 		unsent map[string]*copies.Orders
 	}
 	drops := 0
-	for seed := range uint64(20) {
+	for seed := range uint64(seeds) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		names := numbered(4)
 		w := newWorld(names...)
@@ -89,7 +97,7 @@ func TestTwoViewsKeepTheLastCopy(t *testing.T) {
 			w.pass(time.Second)
 		}
 	}
-	if drops < 500 {
+	if drops < 25*seeds {
 		t.Errorf("only %d copies were dropped", drops)
 	}
 }

@@ -60,16 +60,18 @@ compile:
 	@$(COMPILE) list -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
 
 # Many tests wait, so more run at a time than there are cores.
-BUSY_TEST := $(TEST) -p 4 -parallel 4
+BUSY_TEST  := $(TEST) -p 4 -parallel 4
+# Most short tests have a small heap and much garbage. They take about a quarter less time if it is collected less often.
+SHORT_TEST := GOGC=400 $(BUSY_TEST) -short
 # These tests of e2e/simulated follow samples, states, scraped series and alerts from a node to a client.
-MAIN_JOB  := TestAnswersAreTrue TestHistoryOutlivesItsNode TestStatesOutliveAggregatorsDisksAndNodes \
+MAIN_JOB   := TestAnswersAreTrue TestHistoryOutlivesItsNode TestStatesOutliveAggregatorsDisksAndNodes \
 	TestScrapedSeriesOutliveTheirNode TestBuiltinAlertsAndProblems
 test: compile ## run the short tests of all packages, but only the main ones of e2e/simulated
-	@$(BUSY_TEST) -short $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
-		$(BUSY_TEST) -short -run '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated && exit $$status
+	@$(SHORT_TEST) $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
+		$(SHORT_TEST) -run '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated && exit $$status
 
 test-simulated: ### run the other short tests of e2e/simulated
-	$(BUSY_TEST) -short -skip '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated
+	$(SHORT_TEST) -skip '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated
 
 # The race detector makes tests much slower, so it runs only where the code or the tests of a package start goroutines.
 PRODUCT    := ./agent ./aggregator ./pkg

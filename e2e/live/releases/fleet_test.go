@@ -85,7 +85,8 @@ func newFleet(t *testing.T, index int, aggregator *version) *fleet {
 
 func (f *fleet) aggregatorHost() string { return f.network + "100" }
 
-func (f *fleet) startAggregator() {
+// startAggregator starts the aggregator. The flags replace its usual ones.
+func (f *fleet) startAggregator(flags ...string) {
 	host := f.aggregatorHost()
 	args := []string{
 		"--name=aggregator", "--listen=" + host + ":8000", "--debug-listen=" + host + ":9811", "--expected-nodes-file=" + f.path("expected-nodes"),
@@ -98,7 +99,7 @@ func (f *fleet) startAggregator() {
 	if !f.aggregator.lacks.copies {
 		args = append(args, "--copies=2")
 	}
-	f.start(identity.Peer{Role: identity.Aggregator, Name: "aggregator"}, host, f.aggregator.name, f.aggregator.aggregator, args)
+	f.start(identity.Peer{Role: identity.Aggregator, Name: "aggregator"}, host, f.aggregator.name, f.aggregator.aggregator, append(args, flags...))
 }
 
 // startAgent starts the agent of a node. It continues with the data of the node's previous agent.

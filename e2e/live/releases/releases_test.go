@@ -41,7 +41,8 @@ func TestOlderReleases_Release(t *testing.T) {
 }
 
 // testReleases checks that each release's agents work with today's aggregator, and today's agents with its
-// aggregator. Two of the agents are then updated or rolled back, and keep their history.
+// aggregator. Two of the agents are then updated or rolled back, and keep their history. Further fleets cover
+// closed blocks and scraping.
 func testReleases(t *testing.T, versions []released.Version) {
 	var releases []*version
 	for _, v := range versions {
@@ -51,17 +52,26 @@ func testReleases(t *testing.T, versions []released.Version) {
 
 	// The fleets mostly wait, so they all run at once, whatever -parallel allows.
 	var fleets sync.WaitGroup
-	for i, release := range releases {
+	started := 0
+	start := func(name string, test func(t *testing.T, index int)) {
+		index := started
+		started++
 		fleets.Go(func() {
-			t.Run("agents of "+release.name, func(t *testing.T) { testFleet(t, 2*i, release, today) })
+			t.Run(name, func(t *testing.T) { test(t, index) })
 		})
-		fleets.Go(func() {
-			t.Run("aggregator of "+release.name, func(t *testing.T) { testFleet(t, 2*i+1, today, release) })
-		})
+	}
+	for _, release := range releases {
+		start("agents of "+release.name, func(t *testing.T, index int) { testFleet(t, index, release, today) })
+		start("aggregator of "+release.name, func(t *testing.T, index int) { testFleet(t, index, today, release) })
 		if !release.lacks.copies {
-			fleets.Go(func() {
-				t.Run("closed blocks and "+release.name, func(t *testing.T) { testClosedBlocks(t, 2*len(releases)+i, today, release) })
-			})
+			start("closed blocks and "+release.name, func(t *testing.T, index int) { testClosedBlocks(t, index, today, release) })
+		}
+		if release.lacks.scraping {
+			continue
+		}
+		for _, aggregator := range []*version{today, release} {
+			name := fmt.Sprintf("scraping with %s and the aggregator of %s", release.name, aggregator.name)
+			start(name, func(t *testing.T, index int) { testScraping(t, index, today, release, aggregator) })
 		}
 	}
 	fleets.Wait()

@@ -35,7 +35,8 @@ type lacks struct {
 	// openLogs means that an open block of series is stored as a log.
 	openLogs bool
 	// packs means that an agent reads blocks of format 2.
-	packs bool
+	packs    bool
+	scraping bool
 }
 
 func lacksOf(v released.Version) lacks {
@@ -43,12 +44,12 @@ func lacksOf(v released.Version) lacks {
 	case "48f31bd":
 		return lacks{
 			promQL: true, namespaceSums: true, podSums: true, rankings: true, staleness: true, compatPort: true, copies: true, sources: true,
-			openLogs: true, packs: true,
+			openLogs: true, packs: true, scraping: true,
 		}
 	case "0ae2e56":
-		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true, openLogs: true, packs: true}
+		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true, openLogs: true, packs: true, scraping: true}
 	case "52dc209":
-		return lacks{openLogs: true, packs: true}
+		return lacks{openLogs: true, packs: true, scraping: true}
 	case "ddd9cfb":
 		return lacks{packs: true}
 	}

@@ -106,8 +106,11 @@ test-race: ### run the race detector on all packages with goroutines, and on som
 # TestMemoryLimit_Slow, which is a separate process, and would only slow down the demo's day of history.
 FLEETS  := ./e2e/fleet/ ./e2e/live/gossip/
 UNRACED := TestDemo_Slow TestMemoryLimit_Slow
-test-fleet: ### run the tests of the fleet and of gossip, most of them with the race detector
+# .ci/run gives this step Prometheus 3. The other steps run these tests with Debian's Prometheus 2.
+REMOTE_WRITE := TestPrometheus TestPrometheusRejectsOldHistory TestPrometheusAcceptsSources_Slow
+test-fleet: ### run the tests of the fleet and of gossip, most of them with the race detector, and remote write to Prometheus
 	CGO_ENABLED=1 $(TEST) -count=1 -race -p 1 -parallel 4 -skip '^$(call any_of,$(UNRACED))$$|_Release$$' $(FLEETS); status=$$?; \
+		$(TEST) -count=1 -run '^$(call any_of,$(REMOTE_WRITE))$$' ./agent/remotewrite || status=$$?; \
 		$(TEST) -count=1 -run '^$(call any_of,$(UNRACED))$$' ./e2e/fleet && exit $$status
 
 # All tests run at once. A test that waited for its turn would find its fleet minutes older.

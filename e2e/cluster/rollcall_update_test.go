@@ -23,7 +23,7 @@ func TestUpdateFromRelease(t *testing.T) { updateFromRelease(t, "emptyDir") }
 func TestUpdateWithHostPath(t *testing.T) { updateFromRelease(t, "hostPath") }
 
 // updateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history must be the
-// same after an update, and after a rollback, both by the manual. So must the history between the two.
+// same after an update with the manual's commands, and after helm rollback. So must the history between the two.
 func updateFromRelease(t *testing.T, volume string) {
 	checkout := os.Getenv(lastReleaseVariable)
 	if checkout == "" {

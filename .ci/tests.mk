@@ -113,7 +113,8 @@ test-fleet: ### run the tests of the fleet and of gossip, most of them with the 
 		$(TEST) -count=1 -run '^$(call any_of,$(REMOTE_WRITE))$$' ./agent/remotewrite || status=$$?; \
 		$(TEST) -count=1 -run '^$(call any_of,$(UNRACED))$$' ./e2e/fleet && exit $$status
 
-# All tests run at once. A test that waited for its turn would find its fleet minutes older.
+# The fleets start one at a time, and each ages until the last is ready. All tests then run at once, so that no fleet
+# ages further while its test waits for a turn.
 PAGE := ./e2e/live/web/
 test-page: ### test the page in a browser; needs Chromium
 	$(TEST) -count=1 -parallel 8 -run '_Slow$$' $(PAGE)

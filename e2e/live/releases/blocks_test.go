@@ -53,10 +53,12 @@ func testClosedBlocks(t *testing.T, index int, today, release *version) {
 		_, err := f.podsOf(agent, period.Period{From: f.begin, To: time.Now().Unix() + 1})
 		return err
 	})
-	if !release.lacks.packs {
+	if release.lacks.packs {
+		if got, err := f.podsOf(agent, past); err == nil {
+			t.Errorf("the release returns %s from blocks that it cannot read", got)
+		}
+	} else {
 		awaitPast("the past after an unprepared rollback", agent)
-	} else if got, err := f.podsOf(agent, past); err == nil {
-		t.Errorf("the release returns %s from blocks that it cannot read", got)
 	}
 	f.must(own.agent.Stop())
 

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -16,6 +17,15 @@ import (
 	// The fleet is made of these. Without them here, go test would repeat results of before they changed.
 	_ "github.com/rollcall-metrics/rollcall/agent/app"
 	_ "github.com/rollcall-metrics/rollcall/aggregator/app"
+)
+
+// The fleets run at the same time, so each has its own network; see [runFleet].
+const (
+	pageNetwork      = 110
+	goneNetwork      = 111
+	noCopiesNetwork  = 112
+	retentionNetwork = 113
+	storyNetwork     = 114
 )
 
 // A fleet is a running rollcall-fleet.
@@ -59,28 +69,34 @@ func runFleet(t *testing.T, network int, flags ...string) *fleet {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has ended it
-	said, lines := "", bufio.NewScanner(out)
-	for lines.Scan() {
-		if said += lines.Text() + "\n"; strings.HasPrefix(lines.Text(), "Ctrl-C") {
-			for _, line := range regexp.MustCompile(`(?m)^(\S+) .* debug (\S+)/debug/`).FindAllStringSubmatch(said, -1) {
-				switch line[1] {
-				case "node-1":
-					f.agent = line[2]
-				case "aggregator-1":
-					f.debug = line[2]
-				}
-			}
-			f.tenants = regexp.MustCompile(`with the token shop: (\S+)/`).FindStringSubmatch(said)[1]
-			go func() {
-				for lines.Scan() { // so that it can go on printing
-				}
-			}()
-			t.Parallel()
-			return f
+	banner := awaitReady(t, out)
+	for _, line := range regexp.MustCompile(`(?m)^(\S+) .* debug (\S+)/debug/`).FindAllStringSubmatch(banner, -1) {
+		switch line[1] {
+		case "node-1":
+			f.agent = line[2]
+		case "aggregator-1":
+			f.debug = line[2]
 		}
 	}
-	t.Fatalf("the fleet ended:\n%s", said)
-	return nil
+	f.tenants = regexp.MustCompile(`with the token shop: (\S+)/`).FindStringSubmatch(banner)[1]
+	t.Parallel()
+	return f
+}
+
+// awaitReady returns what a fleet prints until it is ready. It discards later output, so that the fleet does not block.
+func awaitReady(t *testing.T, out io.Reader) string {
+	t.Helper()
+	var banner strings.Builder
+	lines := bufio.NewScanner(out)
+	for lines.Scan() {
+		banner.WriteString(lines.Text() + "\n")
+		if strings.HasPrefix(lines.Text(), "Ctrl-C") {
+			go func() { _, _ = io.Copy(io.Discard, out) }()
+			return banner.String()
+		}
+	}
+	t.Fatalf("the fleet ended:\n%s", &banner)
+	return ""
 }
 
 // order posts to the fleet's admin API.

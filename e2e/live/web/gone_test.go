@@ -19,7 +19,7 @@ const notFound = "status of 404"
 // TestGoneNode_Slow removes a node with its disk. The page shows its last minute from the copies.
 func TestGoneNode_Slow(t *testing.T) {
 	testenv.Slow(t, "runs a browser and a fleet in real time")
-	b, f := openTab(t, notFound), startFleet(t, 111)
+	b, f := openTab(t, notFound), startFleet(t, goneNetwork)
 	f.awaitCopies(6)
 	to := f.newest("node-2")
 	// Agents sample a slot shortly before it is due, and rankings ignore it until then.
@@ -56,7 +56,7 @@ func TestGoneNode_Slow(t *testing.T) {
 // TestLostHistory_Slow removes a node of which there is no copy.
 func TestLostHistory_Slow(t *testing.T) {
 	testenv.Slow(t, "runs a browser and a fleet in real time")
-	b, f := openTab(t, notFound), startFleet(t, 112, "--copies=0")
+	b, f := openTab(t, notFound), startFleet(t, noCopiesNetwork, "--copies=0")
 	f.do(http.MethodDelete, f.admin+"/nodes/node-2", nil)
 
 	b.reopenUntil(f.page+"/#/", "Some history of 1 node is lost")

@@ -27,7 +27,7 @@ const resolution = 15 // seconds, the length of the fleet's slots
 func TestPage_Slow(t *testing.T) {
 	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b := openTab(t)
-	f := startFleet(t, 110)
+	f := startFleet(t, pageNetwork)
 	for _, part := range []struct {
 		name string
 		test func(*tab, *fleet)

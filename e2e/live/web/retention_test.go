@@ -20,7 +20,7 @@ const holdRankings = `{
 func TestLongRetention_Slow(t *testing.T) {
 	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b := openTab(t)
-	f := runFleet(t, 113, "--nodes=1", "--pods=5", "--retention=14d", "--backfill=24h")
+	f := runFleet(t, retentionNetwork, "--nodes=1", "--pods=5", "--retention=14d", "--backfill=24h")
 	u := visit(b, f.page)
 	await(b, `[...document.querySelectorAll("#ranges a")].map(a => a.innerText).join(" ")`, "15m 1h 6h 24h 3d 7d 14d")
 

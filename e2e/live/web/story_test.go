@@ -16,7 +16,7 @@ import (
 // TestStory_Slow explains the incidents of the demo with the page alone.
 func TestStory_Slow(t *testing.T) {
 	testenv.Slow(t, "runs a browser and a fleet in real time")
-	b, f := openTab(t, notFound, "status of 400", "ERR_CONNECTION"), runFleet(t, 114, "--story")
+	b, f := openTab(t, notFound, "status of 400", "ERR_CONNECTION"), runFleet(t, storyNetwork, "--story")
 	var response struct{ Incidents []incident }
 	f.do(http.MethodGet, f.admin+"/story", &response)
 	for _, part := range []struct {

@@ -4,10 +4,11 @@ package roster
 //
 // The empty set means that the member announces nothing, not that it serves nothing.
 // Older agents predate capabilities, and some of them serve the first four below.
-type Capabilities uint16
+type Capabilities uint32
 
 // The values are bits in the gossip metadata, so they must not change.
 // Bit 0 is flagLeaving. An agent withdraws a route by no longer announcing its bit, which is never reused.
+// A new request takes the next bit. Releases up to 9bb9f453 ignore the bits from 16 on.
 const (
 	// CanAggregate and CanSumUsage are announced by agents of 52dc209, for routes that are withdrawn.
 	CanAggregate Capabilities = 1 << (iota + 1)

@@ -14,14 +14,16 @@ import (
 //
 //	byte 0     format, 1
 //	byte 1     role: 1 agent, 2 aggregator
-//	byte 2     flags: bit 0 leaving, bits 1-7 capabilities (ignored by older versions)
+//	byte 2     flags: bit 0 leaving, bits 1-7 capabilities
 //	bytes 3-4  peer port, big endian
 //	bytes 5-8  start, Unix seconds, big endian
 //	byte 9     length of the version
 //	bytes 10-  version
-//	then       optionally the byte 1, and capability bits 8-15 (ignored by older versions)
+//	then       optionally the byte 1, and capability bits 8-15
+//	then       optionally the byte 2, a length, and that many bytes of capabilities from bit 16 on, lowest first
 //
-// Further bytes are reserved and ignored.
+// A member ignores the capabilities that it does not know, and all bytes from the first unknown tag on.
+// A wider [Capabilities] therefore needs no new tag.
 type meta struct {
 	role     identity.Role
 	leaving  bool
@@ -40,17 +42,21 @@ const (
 	versionMax = 24
 
 	flagLeaving = 1 << 0
-	// tagCapabilities precedes the second byte of capabilities. Both take moreBytes.
-	tagCapabilities, moreBytes = 1, 2
+	// tagSecondByte precedes the second byte of capabilities, and tagHighBytes the length of the higher bytes.
+	tagSecondByte, tagHighBytes = 1, 2
+	// maxHighBytes is the size of [Capabilities] without its first two bytes.
+	maxHighBytes = 2
+	// maxTagged limits the bytes after the version: two tags, the second byte, the length and the higher bytes.
+	maxTagged = 4 + maxHighBytes
 )
 
 // This fails to compile if the metadata can exceed metaMax. Otherwise members would
 // reject it at run time, and memberlist panics beyond 512 bytes.
-const _ = uint(metaMax - metaFixed - versionMax - moreBytes)
+const _ = uint(metaMax - metaFixed - versionMax - maxTagged)
 
 // encode shortens the version to 24 bytes of printable ASCII.
 func (m meta) encode() []byte {
-	b := make([]byte, metaFixed, metaFixed+versionMax+moreBytes)
+	b := make([]byte, metaFixed, metaFixed+versionMax+maxTagged)
 	b[0] = metaFormat
 	switch m.role {
 	case identity.Agent:
@@ -72,10 +78,42 @@ func (m meta) encode() []byte {
 		b = append(b, c)
 	}
 	b[9] = byte(len(b) - metaFixed)
-	if more := byte(m.can >> 8); more != 0 {
-		b = append(b, tagCapabilities, more)
+	return appendTagged(b, m.can)
+}
+
+// appendTagged appends the capabilities that do not fit into the flags.
+func appendTagged(b []byte, can Capabilities) []byte {
+	if second := byte(can >> 8); second != 0 {
+		b = append(b, tagSecondByte, second)
+	}
+	var high []byte
+	for rest := can >> 16; rest != 0; rest >>= 8 {
+		high = append(high, byte(rest))
+	}
+	if len(high) > 0 {
+		b = append(b, tagHighBytes, byte(len(high)))
+		b = append(b, high...)
 	}
 	return b
+}
+
+// decodeTagged returns the capabilities in the bytes after the version. It ignores a tag whose bytes are cut off.
+func decodeTagged(b []byte) (can Capabilities) {
+	if len(b) >= 2 && b[0] == tagSecondByte {
+		can = Capabilities(b[1]) << 8
+		b = b[2:]
+	}
+	if len(b) < 2 || b[0] != tagHighBytes {
+		return can
+	}
+	length, high := int(b[1]), b[2:]
+	if length > len(high) {
+		return can
+	}
+	for i, bits := range high[:min(length, maxHighBytes)] {
+		can |= Capabilities(bits) << (16 + 8*i)
+	}
+	return can
 }
 
 // decodeMeta parses untrusted metadata, which any holder of the gossip key can write. It
@@ -117,9 +155,7 @@ func decodeMeta(b []byte) (meta, error) {
 		}
 	}
 	m.version = string(version)
-	if rest := b[metaFixed+n:]; len(rest) >= moreBytes && rest[0] == tagCapabilities {
-		m.can |= Capabilities(rest[1]) << 8
-	}
+	m.can |= decodeTagged(b[metaFixed+n:])
 	return m, nil
 }
 

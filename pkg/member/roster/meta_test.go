@@ -24,6 +24,10 @@ func TestMetaRoundTrip(t *testing.T) {
 			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: CanRecord | CanServeSeries},
 			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: CanRecord | CanServeSeries},
 		},
+		"all capabilities after the longest version": {
+			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: ^Capabilities(flagLeaving)},
+			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: ^Capabilities(flagLeaving)},
+		},
 		"long version": {
 			meta{role: identity.Agent, peerPort: 65535, start: start, version: strings.Repeat("v", 1000)},
 			meta{role: identity.Agent, peerPort: 65535, start: start, version: strings.Repeat("v", 24)},
@@ -86,6 +90,43 @@ func TestReleasedMetaWithMoreCapabilities(t *testing.T) {
 	want := append(m.encode(), 1, 1)
 	if m.can = CanServeSeries; !bytes.Equal(m.encode(), want) {
 		t.Errorf("got %x, want %x", m.encode(), want)
+	}
+}
+
+// Releases up to 9bb9f453 read the first tag and ignore the rest, so higher bits may only add bytes at the end.
+func TestReleasedMetaWithHighCapabilities(t *testing.T) {
+	for _, low := range []Capabilities{0, CanHold, CanHold | CanScrapeRemote} {
+		for high, added := range map[Capabilities][]byte{1 << 16: {2, 1, 1}, 1 << 31: {2, 2, 0, 0x80}} {
+			m := meta{role: identity.Agent, peerPort: 9810, start: time.Unix(1, 0), version: "v1", can: low}
+			want := append(m.encode(), added...)
+			m.can |= high
+			if got := m.encode(); !bytes.Equal(got, want) {
+				t.Errorf("%b: got %x, want %x", m.can, got, want)
+			}
+			if got, err := decodeMeta(want); err != nil || got != m {
+				t.Errorf("got %+v, %v; want %+v", got, err, m)
+			}
+		}
+	}
+}
+
+func TestMetaOfLaterVersions(t *testing.T) {
+	for name, c := range map[string]struct {
+		tagged []byte
+		want   Capabilities
+	}{
+		"more than 32 capabilities": {[]byte{1, 1, 2, 6, 1, 0, 0xff, 0xff, 0xff, 0xff}, CanServeSeries | 1<<16},
+		"a third tag":               {[]byte{1, 1, 2, 1, 1, 3, 0xff, 0xff}, CanServeSeries | 1<<16},
+		"only a third tag":          {[]byte{3, 1, 0xff}, 0},
+		"cut off":                   {[]byte{1, 1, 2, 2, 0xff}, CanServeSeries},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := meta{role: identity.Agent, peerPort: 9810, start: time.Unix(1, 0), version: "v1"}.encode()
+			got, err := decodeMeta(append(b, c.tagged...))
+			if err != nil || got.can != c.want {
+				t.Errorf("got the capabilities %b, %v; want %b", got.can, err, c.want)
+			}
+		})
 	}
 }
 

@@ -16,17 +16,17 @@ import (
 
 // local serves /api/v1 from the node's own ring.
 type local struct {
-	node       string
-	resolution time.Duration // sampling interval
-	ring       peer.Ring
-	silence    peer.Silence
+	node           string
+	resolution     time.Duration // sampling interval
+	ring           peer.Ring
+	kubeletFailure peer.KubeletFailure
 }
 
 // Local returns a source for /api/v1 that covers only this node. It needs neither the
 // roster nor the API server, so it works during their outages. It holds all selected
 // chunks of the node in memory, but only one chunk of a pod at a time. s reports kubelet
 // failures and may be nil.
-func Local(node string, resolution time.Duration, r peer.Ring, s peer.Silence) query.Source {
+func Local(node string, resolution time.Duration, r peer.Ring, s peer.KubeletFailure) query.Source {
 	return local{node, resolution, r, s}
 }
 
@@ -57,8 +57,8 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 	}
 	if failed != nil {
 		a.Coverage.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: failed.Error()})
-	} else if newest, why := l.silence.Until(q.To); why != nil {
-		s := query.Silence{Why: why.Error(), Newest: newest, Resolution: l.resolution}
+	} else if newest, why := l.kubeletFailure.Until(q.To); why != nil {
+		s := query.SampleGaps{Why: why.Error(), Newest: newest, Resolution: l.resolution}
 		s.Record(&a.Coverage, l.node, &q)
 	}
 	return a, nil
@@ -107,7 +107,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 // or 0 if there is no scrape.
 func (l local) late(slot int64, q *query.Request) coverage.Missing {
 	m := coverage.Missing{Node: l.node, Outcome: coverage.Stale, Age: time.Duration(q.To-slot) * time.Second}
-	_, why := l.silence.Until(q.To)
+	_, why := l.kubeletFailure.Until(q.To)
 	switch {
 	case slot == 0:
 		m.Outcome, m.Age, m.Err = coverage.NoSamples, 0, "it has no sample"

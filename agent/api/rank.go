@@ -22,8 +22,8 @@ type Rankings struct {
 	Policy query.Policy
 	// Resolution is the sampling interval.
 	Resolution time.Duration
-	// Silence reports kubelet failures, and may be nil.
-	Silence peer.Silence
+	// KubeletFailure reports kubelet failures, and may be nil.
+	KubeletFailure peer.KubeletFailure
 }
 
 // Rank implements [apiv1.Rankings].
@@ -58,8 +58,8 @@ func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*to
 	covered := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if unreadable != nil {
 		covered.MarkMissing(coverage.Missing{Node: l.Node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: unreadable.Error()})
-	} else if newest, why := l.Silence.Until(q.End); why != nil {
-		s := query.Silence{Why: why.Error(), Newest: newest, Resolution: source.Resolution}
+	} else if newest, why := l.KubeletFailure.Until(q.End); why != nil {
+		s := query.SampleGaps{Why: why.Error(), Newest: newest, Resolution: source.Resolution}
 		s.Record(&covered, l.Node, &query.Request{Query: model.Query{From: q.From, To: q.End}, AnyDelay: true})
 	}
 	g.Redact(&covered)

@@ -32,8 +32,8 @@ type ResourceConfig struct {
 	Resolution time.Duration
 	// KubePrometheus is [exposition.Target.KubePrometheus].
 	KubePrometheus bool
-	// Silence reports kubelet failures. It may be nil.
-	Silence peer.Silence
+	// KubeletFailure reports kubelet failures. It may be nil.
+	KubeletFailure peer.KubeletFailure
 }
 
 // Resource returns the handler of /metrics/resource. It serves the node's newest samples
@@ -51,7 +51,7 @@ func Resource(cfg ResourceConfig, r peer.Ring, log *slog.Logger) http.Handler {
 			return // the client has disconnected
 		}
 		reading.Set(failed)
-		newest, why := cfg.Silence.Until(now.Unix())
+		newest, why := cfg.KubeletFailure.Until(now.Unix())
 		if n.Slot() < cfg.oldest(now) {
 			http.Error(w, absent(newest, cmp.Or(why, failed)), http.StatusServiceUnavailable)
 			return

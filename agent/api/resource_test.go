@@ -57,8 +57,8 @@ func recordedScrape(t testing.TB, file, namespace string) *model.Scrape {
 	return &s
 }
 
-func resource(r peer.Ring, silence peer.Silence) http.Handler {
-	return Resource(ResourceConfig{Node: "node-1", Resolution: 15 * time.Second, Silence: silence}, r, slog.New(slog.DiscardHandler))
+func resource(r peer.Ring, kubeletFailure peer.KubeletFailure) http.Handler {
+	return Resource(ResourceConfig{Node: "node-1", Resolution: 15 * time.Second, KubeletFailure: kubeletFailure}, r, slog.New(slog.DiscardHandler))
 }
 
 // appendNow gives the ring a sample of this slot.

@@ -115,7 +115,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	names := sourceNames(sources, cfg.Scrape.Enabled)
 	a.holder = holder.New(holder.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
-		SeriesBudget: cfg.MaxSeriesDisk, Sources: names, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
+		SeriesBudget: cfg.MaxSeriesDisk, Sources: names, Ring: a.ring, KubeletFailure: a.sampler.KubeletFailure, ID: a.id,
 		StopTimeout: cfg.StopTimeout, SyncWrites: cfg.SyncWrites,
 		Lookup: a.lookUpPartner,
 	}, log, a.reg)
@@ -299,8 +299,8 @@ func (a *Agent) localHandler(debug http.Handler) http.Handler {
 	v1 := apiv1.New(apiv1.Config{
 		Resolution: a.cfg.Resolution, Timeout: localTimeout,
 		Retention: func() (time.Duration, int64) { return a.cfg.Duration, a.holder.Oldest() },
-		Rankings:  api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Resolution: a.cfg.Resolution, Silence: a.sampler.Silence},
-	}, policy.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.Silence)))
+		Rankings:  api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Resolution: a.cfg.Resolution, KubeletFailure: a.sampler.KubeletFailure},
+	}, policy.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.KubeletFailure)))
 	web.New(web.Config{Resolution: a.cfg.Resolution, Node: a.cfg.Node, Debug: true}).AddTo(mux, v1)
 	mux.Handle("/", v1)
 	mux.Handle("/debug/", web.Debug(debug))
@@ -317,7 +317,7 @@ func (a *Agent) metricsHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", obs.MetricsHandler(a.reg, a.reg, a.log))
 	mux.Handle("GET /metrics/resource", api.Resource(api.ResourceConfig{
-		Node: a.cfg.Node, Resolution: a.cfg.Resolution, KubePrometheus: a.cfg.KubePrometheusLabels, Silence: a.sampler.Silence,
+		Node: a.cfg.Node, Resolution: a.cfg.Resolution, KubePrometheus: a.cfg.KubePrometheusLabels, KubeletFailure: a.sampler.KubeletFailure,
 	}, a.ring, a.log))
 	target := exposition.Target{Node: a.cfg.Node, KubePrometheus: a.cfg.KubePrometheusLabels}
 	mux.Handle("GET /metrics/series", api.Series(target, a.Series().Reader(a.cfg.Node), a.log))

@@ -56,9 +56,9 @@ type Config struct {
 	// Sources names the sources of labelled series that the agent reads.
 	Sources []labelled.Source
 	Ring    *ring.Ring
-	// Silence reports kubelet failures. It may be nil.
-	Silence peer.Silence
-	ID      *identity.Source
+	// KubeletFailure reports kubelet failures. It may be nil.
+	KubeletFailure peer.KubeletFailure
+	ID             *identity.Source
 	// Lookup finds a member in the roster.
 	Lookup func(role identity.Role, name string) (roster.Departure, roster.State)
 	// Dial connects to another agent. nil means TCP.
@@ -172,7 +172,7 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 		forAggregators.Handle(targets.CatalogPath, scraping)
 	}
 	forAggregators.Handle("/", peer.Handler(peer.Config{
-		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
+		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, KubeletFailure: h.cfg.KubeletFailure, ReportGaps: true,
 		Periods: own.Periods,
 		Copy:    func(node string) (peer.Copy, bool) { return h.store.History(node) },
 		Changes: h.changes,

@@ -48,7 +48,7 @@ func newSeriesBuilder(h History, a Agent, external map[string]string) *seriesBui
 
 // withLookback calls read with a slot far enough before from to find the store's newest sample or
 // marker of each series: a measurement may precede a marker, and the marker follows the
-// series' last sample by missed slots or a silence.
+// series' last sample by missed slots or a pause.
 func (m *seriesBuilder) withLookback(from int64, read func(from int64) error) error {
 	if read(from-maxAge-(maxMissed+1)*int64(m.resolution/time.Second)-staleAfter(m.resolution)) == nil {
 		return nil

@@ -28,7 +28,7 @@ func staleAfter(resolution time.Duration) int64 {
 }
 
 // newest returns the newest slot to send. That is the ring's newest slot or, after a
-// silence, the slot in which all series end.
+// pause, the slot in which all series end.
 func (m *seriesBuilder) newest(context.Context) (slot int64, ok bool, err error) {
 	slot, _, ok = m.history.Latest()
 	// The sampler is done with a slot before the next one is over.
@@ -98,7 +98,7 @@ func (m *seriesBuilder) readTimeline(ctx context.Context, from, to int64) ([]tic
 	return ticksOf(slots, to), cmp.Or(err, podsErr)
 }
 
-// ticksOf returns a tick for each of the slots, and one for each silence that is over by the slot to.
+// ticksOf returns a tick for each of the slots, and one for each pause that is over by the slot to.
 func ticksOf(slots map[int64]*nodeSlot, to int64) []tick {
 	var ticks []tick
 	var before nodeSlot

@@ -15,11 +15,11 @@ func TestTicks(t *testing.T) {
 		to    int64
 		want  []tick
 	}{
-		"long slots are no silence": {
+		"long slots are no pause": {
 			map[int64]*nodeSlot{300: {resolution: 5 * time.Minute}, 600: {resolution: 15 * time.Second}}, 660,
 			[]tick{{300, pods}, {600, pods}, {660, all}},
 		},
-		"a silence lasts a minute at least": {
+		"a pause lasts a minute at least": {
 			map[int64]*nodeSlot{1: {resolution: time.Second}, 61: {resolution: time.Second}}, 120,
 			[]tick{{1, pods}, {61, pods}},
 		},

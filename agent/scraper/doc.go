@@ -46,7 +46,7 @@
 //	usage.go      what these limits measure
 //	account.go    the share of one target
 //	contest.go    which target gives way
-//	survey.go     the size and the names of a response that has no room
+//	overflow.go   the size and the names of a response that has no room
 //	sketch.go     the size of its distinct text
 //	churn.go      the limit of replaced series
 //	pacer.go      the limit of CPU

@@ -44,8 +44,8 @@ type reading struct {
 	builder *labels.Builder
 	// paced is when the time of parsing was last accounted for.
 	paced time.Time
-	// survey is nil while the cache has all series of the response.
-	survey *survey
+	// overflow is nil while the cache has all series of the response.
+	overflow *overflow
 	// complete is set once the whole response has been read.
 	complete bool
 
@@ -82,17 +82,17 @@ func (r *reading) finish() error {
 // claim claims a share for what has been read. The error is a [limitError].
 func (r *reading) claim() error {
 	switch {
-	case r.survey == nil:
+	case r.overflow == nil:
 		return r.cache.account.claim(usage{})
-	case r.survey.refusal != nil:
-		return r.survey.refusal
+	case r.overflow.refusal != nil:
+		return r.overflow.refusal
 	}
-	return r.cache.account.claim(r.survey.uncached)
+	return r.cache.account.claim(r.overflow.uncached)
 }
 
 func (r *reading) close() {
-	if r.survey != nil {
-		r.survey.close()
+	if r.overflow != nil {
+		r.overflow.close()
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *reading) Known(l line, p textformat.Point) error {
 // Unknown implements [textformat.Receiver].
 func (r *reading) Unknown(l *textformat.NewLine[line], p textformat.Point) error {
 	r.scraped++
-	if r.survey != nil && r.survey.skip(l.Text) {
+	if r.overflow != nil && r.overflow.skip(l.Text) {
 		return nil
 	}
 	s, err := r.relabel(l)
@@ -188,7 +188,7 @@ func (r *reading) countKept() error {
 	return nil
 }
 
-// relabel returns the series of a line that is not cached. It is nil if the line is dropped, or goes to the survey.
+// relabel returns the series of a line that is not cached. It is nil if the line is dropped, or goes to the overflow.
 func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 	if time.Since(r.paced) > paceEvery {
 		if err := r.pace(); err != nil {
@@ -203,8 +203,8 @@ func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 		if _, isOwn := errors.AsType[*limitError](err); !isOwn {
 			return nil, err
 		}
-		r.beginSurvey()
-		r.survey.refuse(err, name, &l.Family)
+		r.beginOverflow()
+		r.overflow.refuse(err, name, &l.Family)
 		return nil, nil
 	}
 	var s *series
@@ -216,8 +216,8 @@ func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 		r.cache.hasRenamed = r.cache.hasRenamed || result == renamed
 		s = r.cachedSeries(final, name, &l.Family)
 		if s == nil {
-			r.beginSurvey()
-			r.survey.add(final, name, &l.Family)
+			r.beginOverflow()
+			r.overflow.add(final, name, &l.Family)
 			return nil, r.countKept()
 		}
 	case dropped:
@@ -228,7 +228,7 @@ func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 
 // cachedSeries returns a series of the cache, which it adds if necessary. It returns nil if there is no room.
 func (r *reading) cachedSeries(final labels.Labels, exposedName string, of *textformat.Family) *series {
-	if s := r.cache.series[final]; s != nil || r.survey != nil {
+	if s := r.cache.series[final]; s != nil || r.overflow != nil {
 		return s
 	}
 	s := r.cache.addSeries(final, exposedName, of)
@@ -238,9 +238,9 @@ func (r *reading) cachedSeries(final labels.Labels, exposedName string, of *text
 	return s
 }
 
-func (r *reading) beginSurvey() {
-	if r.survey == nil {
-		r.survey = newSurvey(r.cache, r.labeler)
+func (r *reading) beginOverflow() {
+	if r.overflow == nil {
+		r.overflow = newOverflow(r.cache, r.labeler)
 	}
 }
 
@@ -265,16 +265,16 @@ func (r *reading) checkTimestamps() error {
 	return nil
 }
 
-// metrics returns the metrics of the cache and of the survey.
+// metrics returns the metrics of the cache and of the overflow.
 func (r *reading) metrics() metricSet {
 	all := metricSet{}
 	for name, m := range r.cache.metrics {
 		all[name] = new(*m)
 	}
-	if r.survey == nil {
+	if r.overflow == nil {
 		return all
 	}
-	for name, m := range r.survey.metrics {
+	for name, m := range r.overflow.metrics {
 		if all[name] == nil {
 			all[name] = &metric{Metric: m.Metric}
 		}
@@ -284,7 +284,7 @@ func (r *reading) metrics() metricSet {
 }
 
 // hasAllNames reports whether [reading.metrics] returns all that the target serves.
-func (r *reading) hasAllNames() bool { return r.complete && (r.survey == nil || !r.survey.partial) }
+func (r *reading) hasAllNames() bool { return r.complete && (r.overflow == nil || !r.overflow.partial) }
 
 // notes describes the samples that a successful scrape has not stored as Prometheus would.
 func (r *reading) notes() (all []string) {

@@ -90,7 +90,7 @@ func (l *loop) read(ctx context.Context, s *settings, authorization string, r *r
 	if err := l.pacer.begin(ctx); err != nil {
 		return err
 	}
-	if err := l.request(ctx, s, authorization, r); err != nil || r.survey == nil {
+	if err := l.request(ctx, s, authorization, r); err != nil || r.overflow == nil {
 		return err
 	}
 
@@ -99,7 +99,7 @@ func (l *loop) read(ctx context.Context, s *settings, authorization string, r *r
 	if _, refused := errors.AsType[*limitError](err); refused {
 		return err
 	}
-	if err != nil || r.survey != nil { // The target keeps its new share for the next scrape.
+	if err != nil || r.overflow != nil { // The target keeps its new share for the next scrape.
 		return overLimit(whyMakingRoom, "the agent has made room for the target's series, and stores them from the next scrape on")
 	}
 	return nil
@@ -117,7 +117,7 @@ func (l *loop) request(ctx context.Context, s *settings, authorization string, r
 	switch {
 	case byMonitor:
 		return err
-	case r.survey != nil && r.survey.isHopeless():
+	case r.overflow != nil && r.overflow.isHopeless():
 		return r.claim()
 	case ctx.Err() == nil:
 		return err

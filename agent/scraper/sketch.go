@@ -9,7 +9,7 @@ import (
 // sketchBits is the size of a [textSketch]. The largest limit of text has about half as many strings.
 const sketchBits = 1 << 18
 
-// A textSketch estimates a [block.Text] in constant memory, by linear counting. Many targets may be surveyed at once.
+// A textSketch estimates a [block.Text] in constant memory, by linear counting. Many targets may overflow at once.
 type textSketch struct {
 	seed maphash.Seed
 	bits [sketchBits / 8]byte

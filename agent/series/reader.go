@@ -103,8 +103,8 @@ func (r *reader) read(ctx context.Context, at location, f func(contents) error) 
 		defer r.store.mu.RUnlock()
 		return f(at.open)
 	}
-	if outline := r.store.outlines.get(outlineKey{r.node, at.id}); outline != nil {
-		return f(outlinedBlock{outline, r, at})
+	if meta := r.store.metas.get(blockKey{r.node, at.id}); meta != nil {
+		return f(lazyBlock{meta, r, at})
 	}
 	return r.readEncoded(at, block.Open, f)
 }
@@ -118,7 +118,7 @@ func (r *reader) readEncoded(at location, open func(io.ReaderAt, int64) (*block.
 		}
 		switch {
 		case err == nil:
-			r.store.outlines.put(outlineKey{r.node, at.id}, b.Outline)
+			r.store.metas.put(blockKey{r.node, at.id}, b.Meta)
 		case errors.Is(err, block.ErrFormat):
 			r.store.metrics.invalid.Inc()
 			return nil

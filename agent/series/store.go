@@ -48,11 +48,11 @@ type Config struct {
 // A Store appends to the series of the agent's node, and reads those of any node. It is safe for concurrent
 // use. It has a goroutine only while it writes.
 type Store struct {
-	cfg      Config
-	log      *slog.Logger
-	metrics  metrics
-	disk     *obs.TransitionLog
-	outlines outlines
+	cfg     Config
+	log     *slog.Logger
+	metrics metrics
+	disk    *obs.TransitionLog
+	metas   metaCache
 
 	mu      sync.RWMutex
 	open    *openBlock    // nil until the first batch
@@ -235,7 +235,7 @@ func (s *Store) write() {
 	s.mu.Unlock()
 
 	s.cfg.Own.Expire(horizon)
-	s.outlines.expire()
+	s.metas.expire()
 	var failed error
 	for _, b := range blocks {
 		if err := s.put(b); failed == nil {

@@ -205,7 +205,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		return
 	}
 
-	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
+	h := &holdPolicy{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
 	h.scraped = h.scraped || j.needs.machineSelectors(m.env.Evaluator) > 0
 	j.failedRules = j.failedRules.next(j.at, result.Result.FailedRules)
 	h.failedRules = j.failedRules

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 const (
@@ -120,7 +120,7 @@ func (d *document) encode(limit int) ([]byte, error) {
 			return nil, err
 		}
 		if len(text) <= maxDecoded {
-			content := shared.Compress(text)
+			content := sharedstate.Compress(text)
 			if len(content) <= limit {
 				return content, nil
 			}
@@ -149,7 +149,7 @@ func decode(content []byte) (d document, err error) {
 	if len(content) == 0 {
 		return documentOf(nil), nil
 	}
-	err = shared.Decode(content, maxDecoded, &d)
+	err = sharedstate.Decode(content, maxDecoded, &d)
 	switch {
 	case d.Format > format:
 		return document{}, errLaterFormat

@@ -126,8 +126,8 @@ func (o *outage) update(t time.Time, h *holes) {
 
 type podName struct{ namespace, name string }
 
-// A holder decides which alerts of one evaluation are in doubt.
-type holder struct {
+// A holdPolicy decides which alerts of one evaluation are in doubt.
+type holdPolicy struct {
 	holes
 	at     time.Time
 	outage outage
@@ -144,7 +144,7 @@ type holder struct {
 }
 
 // subjectOf returns the node that an alert names, or else its pod, or neither.
-func (h *holder) subjectOf(l labels.Labels) (node string, pod podName) {
+func (h *holdPolicy) subjectOf(l labels.Labels) (node string, pod podName) {
 	node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel))
 	scraped := h.scraped && !slices.Contains(targets.OwnJobs(), l.Get(targets.JobLabel))
 	if scraped && (l.Has(podLabel) || !h.nodes[node] && !h.gaps[node]) {
@@ -157,7 +157,7 @@ func (h *holder) subjectOf(l labels.Labels) (node string, pod podName) {
 }
 
 // nodeOf returns the node whose data decides an alert. It returns false if that may be any node.
-func (h *holder) nodeOf(e *entry) (string, bool) {
+func (h *holdPolicy) nodeOf(e *entry) (string, bool) {
 	node, pod := h.subjectOf(e.Labels)
 	if node != "" {
 		return node, true
@@ -167,7 +167,7 @@ func (h *holder) nodeOf(e *entry) (string, bool) {
 }
 
 // held returns why an alert that the evaluation did not return keeps its state, or "".
-func (h *holder) held(e *entry) string {
+func (h *holdPolicy) held(e *entry) string {
 	const why = "data of its node is missing"
 	node, known := h.nodeOf(e)
 	switch {
@@ -187,7 +187,7 @@ func (h *holder) held(e *entry) string {
 }
 
 // doubtful reports whether the evaluation may have returned an alert only because data is missing.
-func (h *holder) doubtful(e *entry) bool {
+func (h *holdPolicy) doubtful(e *entry) bool {
 	node, known := h.nodeOf(e)
 	switch {
 	case h.doubtfulRate(e):
@@ -205,7 +205,7 @@ func (h *holder) doubtful(e *entry) bool {
 }
 
 // note returns the note for an alert that is not held, or "" if the holes do not concern it.
-func (h *holder) note(e *entry) string {
+func (h *holdPolicy) note(e *entry) string {
 	_, known := h.nodeOf(e)
 	lacksNodes := !known && h.widespread()
 	lacksSeries := h.concernOf(e.Labels) != unconcerned || h.failedRules.concern(e.Namespace(), nil)
@@ -217,7 +217,7 @@ func (h *holder) note(e *entry) string {
 
 // locate finds the nodes of the pods that alerts name without their node. It queries only if that
 // can change an alert's state.
-func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, found map[string]*entry) {
+func (h *holdPolicy) locate(ctx context.Context, evaluator Evaluator, r *tracker, found map[string]*entry) {
 	if len(h.nodes)+len(h.gaps) == 0 {
 		return
 	}

@@ -47,7 +47,7 @@ func (a *absentTargets) update(t time.Time, absent map[coverage.Target]bool) {
 }
 
 // concernOf returns the highest concern of the absent targets for an alert.
-func (h *holder) concernOf(alert labels.Labels) concern {
+func (h *holdPolicy) concernOf(alert labels.Labels) concern {
 	if len(h.targets) == 0 {
 		return unconcerned
 	}
@@ -86,7 +86,7 @@ func agree(a, b string) bool  { return a != "" && a == b }
 func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
 // heldForTarget returns why an alert keeps its state because of an absent target, or "".
-func (h *holder) heldForTarget(e *entry) string {
+func (h *holdPolicy) heldForTarget(e *entry) string {
 	switch concern := h.concernOf(e.Labels); {
 	case concern == namesTarget:
 		return "its target is not scraped"
@@ -97,7 +97,7 @@ func (h *holder) heldForTarget(e *entry) string {
 }
 
 // doubtfulForTarget reports whether an alert may have been returned only because a target is absent.
-func (h *holder) doubtfulForTarget(e *entry) bool {
+func (h *holdPolicy) doubtfulForTarget(e *entry) bool {
 	switch h.concernOf(e.Labels) {
 	case namesTarget: // A rule that reads up is meant to report such targets.
 		return !h.needs.up
@@ -109,7 +109,7 @@ func (h *holder) doubtfulForTarget(e *entry) bool {
 }
 
 // doubtfulRate reports whether an alert may have been returned only because missed scrapes have lowered a rate.
-func (h *holder) doubtfulRate(e *entry) bool {
+func (h *holdPolicy) doubtfulRate(e *entry) bool {
 	if !h.needs.lowRate {
 		return false
 	}

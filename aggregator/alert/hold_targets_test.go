@@ -28,7 +28,7 @@ func TestAbsentTargetHolds(t *testing.T) {
 		"any labels":               {exporter, time.Minute, []string{"namespace", "shop", "pod", "web-1"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := holder{holes: holes{targets: map[coverage.Target]bool{c.absent: true}}, at: time.Now(), needs: &needs{shortfall: true}}
+			h := holdPolicy{holes: holes{targets: map[coverage.Target]bool{c.absent: true}}, at: time.Now(), needs: &needs{shortfall: true}}
 			h.absent.update(h.at.Add(-c.since), h.targets)
 			h.absent.update(h.at, h.targets)
 			e := &entry{Alert: Alert{Labels: labels.FromStrings(c.alert...)}}
@@ -58,7 +58,7 @@ func TestLowRateOfAnAbsentTarget(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := needsOf(rule.Rule{Alert: "A", Expr: c.expr}, new(rule.Group), records)
-			h := holder{holes: holes{targets: absent}, at: time.Now(), needs: n}
+			h := holdPolicy{holes: holes{targets: absent}, at: time.Now(), needs: n}
 			h.absent.update(h.at, h.targets)
 			l := labels.NewBuilder(labels.EmptyLabels()).Set(instanceLabel, c.instance).Labels()
 			if got := h.doubtful(&entry{Alert: Alert{Labels: l}}); got != c.want {

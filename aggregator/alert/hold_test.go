@@ -120,7 +120,7 @@ func TestShortfallOfRecordedTotal(t *testing.T) {
 }
 
 func TestSubjectOfARuleThatMayReadScrapedSeries(t *testing.T) {
-	h := holder{scraped: true}
+	h := holdPolicy{scraped: true}
 	for job, want := range map[string]string{"kubelet": "node-2", "rabbitmq": ""} {
 		if got, _ := h.subjectOf(labels.FromStrings("job", job, "node", "node-2")); got != want {
 			t.Errorf("job %s: got the node %q, want %q", job, got, want)

@@ -21,7 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -179,7 +179,7 @@ func (n *inbox) latest() []Alert {
 
 // A link is one manager's connection to a store.
 type link struct {
-	shared.Store
+	sharedstate.Store
 	down func() bool
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
@@ -54,7 +54,7 @@ type Env struct {
 	// Objects adapts the built-in rules and their alerts to the cluster. It may be nil.
 	Objects Objects
 	// Store holds the states for all aggregators. Without it, alerts wait anew after a restart.
-	Store     shared.Store
+	Store     sharedstate.Store
 	Notifiers []Notifier
 	// Recorder keeps the history of alerts. It may be nil.
 	Recorder Recorder

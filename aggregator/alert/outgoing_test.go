@@ -10,7 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // endsAtEight is a timeline for [scenario] whose alert fires from minute 5 to minute 8.
@@ -53,7 +53,7 @@ func TestEndIsStoredBeforeItIsSent(t *testing.T) {
 
 // A contended store has another writer, which precedes every second write with the old content.
 type contended struct {
-	shared.Store
+	sharedstate.Store
 	writes int
 }
 
@@ -181,7 +181,7 @@ func TestHeldAlertCausesNoExtraWrites(t *testing.T) {
 			})
 			start(t, Config{}, env, in)
 		}
-		store := env.Store.(*shared.Memory)
+		store := env.Store.(*sharedstate.Memory)
 		after(8)
 		before := store.Writes()
 		after(18)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
@@ -32,7 +32,7 @@ func testReleasedStates(t *testing.T, v released.Version) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		released.SleepUntil(recorded.Time)
-		store := new(shared.Memory)
+		store := new(sharedstate.Memory)
 		if err := store.Save(t.Context(), content, "0"); err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func testReleasedStates(t *testing.T, v released.Version) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, err := d.encode(shared.MaxContent)
+	written, err := d.encode(sharedstate.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}

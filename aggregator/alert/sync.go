@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 const (
@@ -104,7 +104,7 @@ func (m *Manager) save(ctx context.Context) (conflict bool) {
 		s.err = nil
 		return false
 	}
-	content, err := d.encode(shared.MaxContent)
+	content, err := d.encode(sharedstate.MaxContent)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
@@ -113,7 +113,7 @@ func (m *Manager) save(ctx context.Context) (conflict bool) {
 	switch {
 	case err == nil:
 		s.err, s.digest, s.omitted = nil, d.Digest, d.Omitted
-	case errors.Is(err, shared.ErrConflict):
+	case errors.Is(err, sharedstate.ErrConflict):
 		s.err = nil
 		return true
 	default:

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // scenario has one rule that waits 5 minutes. Each character of timeline is a minute: the condition holds
@@ -20,7 +20,7 @@ import (
 func scenario(timeline string) Env {
 	return Env{
 		Rules: rulesOf(rule.Rule{Alert: "A", Expr: "kube_pod_created", For: 5 * time.Minute, Annotations: map[string]string{"summary": "on {{$labels.node}}"}}),
-		Store: new(shared.Memory), Evaluator: following(timeline),
+		Store: new(sharedstate.Memory), Evaluator: following(timeline),
 	}
 }
 
@@ -60,7 +60,7 @@ func TestKilledInTurn(t *testing.T) {
 				_, kills[i] = start(t, Config{}, env, in)
 			}
 			in.expect(t, "A 7-", "A 7-12", "A 20-", "A 20-23")
-			if n := env.Store.(*shared.Memory).Writes(); n > 12 {
+			if n := env.Store.(*sharedstate.Memory).Writes(); n > 12 {
 				t.Errorf("%d writes for 7 changes", n)
 			}
 		})
@@ -174,7 +174,7 @@ func TestStoredAlertsWaitForTheirRule(t *testing.T) {
 }
 
 func TestUnreadableStore(t *testing.T) {
-	later, err := (&document{Format: format + 1}).encode(shared.MaxContent)
+	later, err := (&document{Format: format + 1}).encode(sharedstate.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +188,7 @@ func TestUnreadableStore(t *testing.T) {
 				start(t, Config{}, env, in)
 				after(6)
 				in.expect(t, "A 5-")
-				if replaced := env.Store.(*shared.Memory).Writes() > 1; replaced != (name == "damaged") {
+				if replaced := env.Store.(*sharedstate.Memory).Writes() > 1; replaced != (name == "damaged") {
 					t.Errorf("replaced = %v", replaced)
 				}
 			})

@@ -168,10 +168,10 @@ func (c *cluster) Series(ctx context.Context, node string, r *eval.Request, tail
 	return agents.SeriesReply{Report: report}, err
 }
 
-func (c *cluster) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.Silence, error) {
+func (c *cluster) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.SampleGaps, error) {
 	reply, err := c.Select(ctx, node, q, reserve)
 	if err != nil {
-		return query.Silence{}, err
+		return query.SampleGaps{}, err
 	}
 	q.Where = nil // the aggregator must filter too
 	_, err = sum.Node(q, func(yield func([]byte, error) bool) {
@@ -179,7 +179,7 @@ func (c *cluster) Sum(ctx context.Context, node string, q model.Query, reserve f
 			yield(b, nil)
 		}
 	}, func(b []byte) { _ = each(b) })
-	return query.Silence{}, err
+	return query.SampleGaps{}, err
 }
 
 // Latest implements [snapshot.Agents].

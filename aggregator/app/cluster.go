@@ -20,7 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -76,12 +76,12 @@ type Connection struct {
 	// expected nodes are alike.
 	Nodes *placement.Nodes
 	// Register stores the register of nodes for all aggregators.
-	Register shared.Store
+	Register sharedstate.Store
 	// AlertStates stores the pending and firing alerts for all aggregators, and Notifications stores
 	// which messages they have sent.
-	AlertStates, Notifications shared.Store
-	// Placements records where the pods of each namespace have run.
-	Placements fleet.Placements
+	AlertStates, Notifications sharedstate.Store
+	// PodLocations records where the pods of each namespace have run.
+	PodLocations fleet.PodLocations
 	// Discovery has the targets of each node, and is required if Config.Scrape is enabled. Services must run it.
 	// ScrapeToken returns the token for the targets that need one.
 	Discovery   *discovery.Discovery
@@ -111,7 +111,7 @@ type Backend struct {
 	// Evaluator may read all namespaces. Router and Targets are nil if scraping is off.
 	Evaluator *promql.Evaluator
 	Router    *routing.Router
-	Targets   fleet.Targets
+	Targets   fleet.TargetHistory
 	// Routes require a [query.Caller] in each request's context, and return only the data that
 	// this caller may see. Public routes return no data of the cluster, and need no caller.
 	Routes, Public *http.ServeMux

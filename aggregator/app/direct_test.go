@@ -79,7 +79,7 @@ func (*agentless) Get(namespace, name string) (*pods.Pod, bool) {
 	return &pods.Pod{Namespace: namespace, Name: name, UID: "uid", Node: strings.TrimPrefix(name, "on-"), Containers: "app"}, true
 }
 
-// RuleOut implements [fleet.Placements]. The namespace shop runs on all nodes, and batch has run on the node b.
+// RuleOut implements [fleet.PodLocations]. The namespace shop runs on all nodes, and batch has run on the node b.
 func (*agentless) RuleOut(nodes map[string]int64, matches func(string) bool) {
 	if matches("shop") {
 		clear(nodes)
@@ -97,7 +97,7 @@ func (c *agentless) Connect(app.Env) (app.Connection, error) {
 			MaxNodes: 5,
 		},
 		NodesChanged: c.changes.Changed,
-		Placements:   c,
+		PodLocations: c,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			c.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: c, Pods: c, Joined: b.InFleet}, prometheus.NewRegistry())
 			return app.Services{}, nil

@@ -123,8 +123,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
-		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
-		Inventory: inv, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
+		PodLocations: kube.PodLocations, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
+		Inventory: inv, Via: func(r agents.ReadPlan) fleet.Agents { return client.Via(r) },
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)

@@ -50,7 +50,7 @@ func (r *Reader) newNode(name string) *node {
 	log := r.log.With("node", name)
 	n.sampler = sampler.New(sampler.Config{Node: name, Resolution: r.env.Resolution, Namespaces: r.env.Namespaces}, n, &n.history, log, nil)
 	n.peer = peer.InProcess(peer.Config{
-		Node: name, Resolution: r.env.Resolution, Retention: r.cfg.Retention, Silence: n.silence, ReportGaps: true, Changes: noChanges{},
+		Node: name, Resolution: r.env.Resolution, Retention: r.cfg.Retention, KubeletFailure: n.kubeletFailure, ReportGaps: true, Changes: noChanges{},
 	}, &n.history, log)
 	return n
 }
@@ -170,10 +170,10 @@ func (r *Reader) admit(ctx context.Context) (done func(), _ error) {
 	}, nil
 }
 
-// silence implements [peer.Silence]. Unlike the sampler, it also reports a request that is overdue.
-func (n *node) silence(to int64) (newest int64, why error) {
+// kubeletFailure implements [peer.KubeletFailure]. Unlike the sampler, it also reports a request that is overdue.
+func (n *node) kubeletFailure(to int64) (newest int64, why error) {
 	resolution := n.history.resolution
-	newest, why = n.sampler.Silence(to)
+	newest, why = n.sampler.KubeletFailure(to)
 	switch {
 	case newest == 0 && n.sampler.Status().Slot == 0:
 		why = errNotRead

@@ -48,7 +48,7 @@ func (r *Reader) Status() Status {
 	for _, name := range s.names {
 		n := s.nodes[name]
 		one := NodeStatus{Node: name, LightOnly: errors.Is(n.sampler.Status().Err, sampler.ErrLightOnly)}
-		newest, why := n.silence(time.Now().Unix())
+		newest, why := n.kubeletFailure(time.Now().Unix())
 		if newest != 0 {
 			one.Since, one.Newest = time.Unix(n.history.since(), 0).UTC(), time.Unix(newest, 0).UTC()
 		}

@@ -27,8 +27,8 @@ func (f *Fleet) admissionFor(ctx context.Context, periods ...period.Period) admi
 	return f.Fanout.Begin
 }
 
-// A runFunc calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
-// and repeats until each is delivered or has no source left. It fails only in a batch, if ctx ends while it waits.
+// A runFunc calls attempt for all nodes concurrently. It then chooses other replicas for those that failed,
+// and repeats until each is delivered or has no replica left. It fails only in a batch, if ctx ends while it waits.
 // release returns the bytes of the responses to the budget, and must be called.
 type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error)
 

@@ -14,7 +14,7 @@ const (
 	tenantTime = 5 * time.Second
 	// maxGathering limits how long an operation waits for others to join its round.
 	maxGathering = 5 * time.Second
-	// maxTargets bounds the memory of plans, which take about 120 bytes per target. No further query starts
+	// maxTargets bounds the memory of plans, which take about 120 bytes per node period. No further query starts
 	// while the unfinished operations have this many. A node of an operation outside a round counts as nodeTargets.
 	maxTargets, nodeTargets = 512 << 10, 5
 	// maxWaiting is the same limit for the operations themselves.
@@ -66,17 +66,17 @@ type batch struct {
 	goroutines   sync.WaitGroup // queries and rounds
 	values       sync.Map       // see [OncePerBatch]
 
-	mu        sync.Mutex
-	unstarted []Member
-	ready     []turn
-	held      []turn  // like ready, but about to plan an operation
-	running   *member // has the turn; may be nil
-	gathered  []*call // for the next round
-	overdue   *time.Timer
-	waiting   int                      // operations that are gathered, or wait for agents
-	targets   int                      // of these operations
-	used      map[string]time.Duration // by tenant, in earlier turns
-	surveys   map[string]int           // by tenant
+	mu          sync.Mutex
+	unstarted   []Member
+	ready       []turn
+	held        []turn  // like ready, but about to plan an operation
+	running     *member // has the turn; may be nil
+	gathered    []*call // for the next round
+	overdue     *time.Timer
+	waiting     int                      // operations that are gathered, or wait for agents
+	nodePeriods int                      // of these operations
+	used        map[string]time.Duration // by tenant, in earlier turns
+	surveys     map[string]int           // by tenant
 }
 
 // A member is the state of a started [Member]. It is guarded by the mutex of its batch.
@@ -137,7 +137,7 @@ func (b *batch) advance() {
 	}
 }
 
-func (b *batch) hasRoom() bool { return b.targets < maxTargets && b.waiting < maxWaiting }
+func (b *batch) hasRoom() bool { return b.nodePeriods < maxTargets && b.waiting < maxWaiting }
 
 // start runs a query, which gets the turn.
 func (b *batch) start(query Member) {

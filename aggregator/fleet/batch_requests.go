@@ -56,7 +56,7 @@ func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, atte
 
 // share runs a call in the next round of the member's batch.
 func (m *member) share(c *call) ([]coverage.Coverage, error) {
-	resume := m.leave(c.targets, c)
+	resume := m.leave(c.nodePeriods, c)
 	err := c.await()
 	resume()
 	switch {
@@ -72,11 +72,11 @@ func (m *member) share(c *call) ([]coverage.Coverage, error) {
 
 // leave locks the batch, and ends the member's turn while it waits for agents. c, if not nil, joins the next round. resume
 // waits for another turn.
-func (m *member) leave(targets int, c *call) (resume func()) {
+func (m *member) leave(nodePeriods int, c *call) (resume func()) {
 	b := m.batch
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.targets += targets
+	b.nodePeriods += nodePeriods
 	b.waiting++
 	if c != nil {
 		b.gather(c)
@@ -85,7 +85,7 @@ func (m *member) leave(targets int, c *call) (resume func()) {
 	return func() {
 		next := m.newTurn()
 		b.mu.Lock()
-		b.targets -= targets
+		b.nodePeriods -= nodePeriods
 		b.waiting--
 		b.ready = append(b.ready, next)
 		b.advance()

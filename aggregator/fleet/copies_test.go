@@ -44,7 +44,7 @@ func newHolding(t *testing.T, holders map[string][]string) *holding {
 	fan := fanout.New(fanout.Config{}, a, prometheus.NewRegistry())
 	t.Cleanup(fan.Close)
 	h.Fleet = newFleet(t, nodes{"a", "b"}, true, fan, a)
-	h.Resolution, h.Inventory, h.Via = 15*time.Second, h, func(r agents.Route) Agents { return routed{a, h, r} }
+	h.Resolution, h.Inventory, h.Via = 15*time.Second, h, func(r agents.ReadPlan) Agents { return planned{a, h, r} }
 	h.hold(holders)
 	return h
 }
@@ -68,14 +68,14 @@ func (h *holding) View() *inventory.View { return h.view }
 
 func (*holding) Wait(context.Context) error { return nil }
 
-type routed struct {
+type planned struct {
 	*fakeAgents
-	h     *holding
-	route agents.Route
+	h    *holding
+	plan agents.ReadPlan
 }
 
-func (r routed) Select(ctx context.Context, node string, _ model.Query, _ func(int) bool) (query.Reply, error) {
-	h, agent := r.h, r.route.Pieces[0].Agent
+func (r planned) Select(ctx context.Context, node string, _ model.Query, _ func(int) bool) (query.Reply, error) {
+	h, agent := r.h, r.plan.Pieces[0].Agent
 	h.mu.Lock()
 	h.requests = append(h.requests, node+"@"+agent)
 	h.running++
@@ -88,14 +88,14 @@ func (r routed) Select(ctx context.Context, node string, _ model.Query, _ func(i
 	if err != nil {
 		return query.Reply{Node: node}, &agents.Error{Node: agent, Outcome: agents.Outcome(err), Err: err}
 	}
-	return query.Reply{Node: node, Known: agent != node}, r.route.Check(agent, period.Set{h.hour})
+	return query.Reply{Node: node, Known: agent != node}, r.plan.Check(agent, period.Set{h.hour})
 }
 
-func (r routed) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.Silence, error) {
+func (r planned) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.SampleGaps, error) {
 	if _, err := r.Select(ctx, node, q, reserve); err != nil {
-		return query.Silence{}, err
+		return query.SampleGaps{}, err
 	}
-	return query.Silence{}, each([]byte(node))
+	return query.SampleGaps{}, each([]byte(node))
 }
 
 // sum returns the nodes whose records were merged. That of the node "corrupt" is rejected.

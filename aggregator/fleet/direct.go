@@ -22,12 +22,12 @@ type Direct interface {
 	Skewed(node string, p period.Period, until int64) []coverage.Absence
 }
 
-// skewedAt returns the absences of the targets whose measurements of a slot are dated too far from it.
-func (p topology) skewedAt(slot int64, targets []Target) (all []coverage.Absence) {
+// skewedAt returns the absences of the node periods whose measurements of a slot are dated too far from it.
+func (p topology) skewedAt(slot int64, nodePeriods []NodePeriod) (all []coverage.Absence) {
 	if p.direct == nil {
 		return nil
 	}
-	for _, t := range targets {
+	for _, t := range nodePeriods {
 		if t.dated {
 			all = append(all, p.direct.Skewed(t.Node, periodOf(slot, slot), cmp.Or(t.until, time.Now().Unix()))...)
 		}

@@ -1,17 +1,17 @@
 // Package fleet runs queries on the agents of all nodes.
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
-// request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs an operation (select, sum, states or series) on each target, and reports
+// request may read. The planner turns its selection and time range into a list of [NodePeriod].
+// The fan-out then runs an operation (select, sum, states or series) on each node period, and reports
 // the coverage. Several operations on series share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
 //
-// The targets of a query about the past include the nodes that have departed since. Package sources
-// chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
+// The node periods of a query about the past include the nodes that have departed since. Package replicas
+// chooses the agents that serve each node period: the node's own, the holder of a copy, or several. If one fails,
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
 // The operations on series of several queries share one request to each node, if they are in a batch or arrive together;
-// see [RunBatch] and [Gathered].
+// see [RunBatch] and [Coalesced].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.
@@ -55,7 +55,7 @@ type Fanout interface {
 // Agents sends a request to the agent of one node. *agents.Client implements it.
 type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (query.Reply, error)
-	Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.Silence, error)
+	Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.SampleGaps, error)
 	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, reserve func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
 	Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(bytes int) bool, each agents.RecordsFunc) (agents.SeriesReply, error)
 }
@@ -67,8 +67,8 @@ type Snapshot interface {
 	Locate(ctx context.Context, namespace, pod string, to int64) *snapshot.View
 }
 
-// Placements records on which nodes the pods of each namespace have run. *pods.Store implements it.
-type Placements interface {
+// PodLocations records on which nodes the pods of each namespace have run. *pods.Store implements it.
+type PodLocations interface {
 	// RuleOut is given nodes, each with a time in Unix seconds. It deletes every node on which a
 	// pod of a matching namespace may have run at or after that time.
 	RuleOut(nodes map[string]int64, matches func(namespace string) bool)
@@ -94,20 +94,20 @@ type Fleet struct {
 	Fanout    Fanout
 	Agents    Agents
 	Snapshot  Snapshot
-	// Placements may be nil. A failed node is then a target of the queries of all namespaces.
-	Placements Placements
+	// PodLocations may be nil. The queries of all namespaces then need a failed node.
+	PodLocations PodLocations
 	// Recorder holds the changes of objects that are in memory. If it is nil, no kind is watched.
 	Recorder *changelog.Recorder
 	// Resolution is the sampling interval.
 	Resolution time.Duration
-	// Inventory and Via must be set together. Via returns the agents of a route; see
+	// Inventory and Via must be set together. Via returns the agents of a read plan; see
 	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
 	Inventory Inventory
-	Via       func(agents.Route) Agents
+	Via       func(agents.ReadPlan) Agents
 	// Direct may be nil.
 	Direct Direct
 	// Targets and Jobs must be set together. Without them, a result of scraped series needs all of every node.
-	Targets Targets
+	Targets TargetHistory
 	Jobs    routing.Jobs
 	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
 	Router *routing.Router
@@ -118,7 +118,7 @@ type Fleet struct {
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
 	batchShares   batchShares
-	lobby         lobby
+	coalescer     coalescer
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

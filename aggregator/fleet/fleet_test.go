@@ -58,9 +58,9 @@ func (f *fakeAgents) Select(_ context.Context, node string, _ model.Query, _ fun
 	return query.Reply{Node: node}, nil
 }
 
-func (f *fakeAgents) Sum(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
+func (f *fakeAgents) Sum(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.SampleGaps, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
-	return query.Silence{}, each([]byte(node))
+	return query.SampleGaps{}, each([]byte(node))
 }
 
 func (f *fakeAgents) States(ctx context.Context, node string, q *states.Query, _ agents.Tail, _ func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
@@ -168,7 +168,7 @@ func TestFleetTellsOfUnsupportedNodes(t *testing.T) {
 
 const nodeMemory, podMemory = "node_memory_working_set_bytes", "pod_memory_working_set_bytes"
 
-func TestSummaryTargets(t *testing.T) {
+func TestSummaryNodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		op     eval.Operation
 		served []string

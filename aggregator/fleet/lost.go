@@ -16,8 +16,8 @@ func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string
 	lost = map[string]int64{}
 	known := f.current()
 	for n := range known.inventory.Register.Overlapping(p) {
-		sources := known.sources(n.Name)
-		rest := sources.Rest(p, nil)
+		node := known.replicas(n.Name)
+		rest := node.Rest(p, nil)
 		if rest.Undecided {
 			undecided = append(undecided, n.Name)
 		}

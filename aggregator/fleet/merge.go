@@ -24,29 +24,29 @@ type operation struct {
 	// unwatched is the time that all nodes lack of the change logs.
 	unwatched []coverage.Absence
 	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It returns the
-	// part of the silence that concerns the operation.
-	report func(*coverage.Coverage, *nodeQuery, query.Silence) query.Silence
+	// part of the sample gaps that concerns the operation.
+	report func(*coverage.Coverage, *nodeQuery, query.SampleGaps) query.SampleGaps
 	// narrow, if not nil, then corrects the coverage of each node, which it receives alone. It is also called for
-	// the nodes that are not counted, and for those of unplanned, which is sorted, that are no targets.
+	// the nodes that are not counted, and for the nodes in unplanned, which is sorted, that the plan lacks.
 	narrow    func(*coverage.Coverage, *nodeQuery) error
 	unplanned []string
 }
 
 // A task is the part of an operation that concerns one node.
 type task struct {
-	*Target
+	*NodePeriod
 	operation int // an index
 }
 
-// A tasksFunc sends the tasks of one node to via, and adds their records to the results. It returns the silence that the
+// A tasksFunc sends the tasks of one node to via, and adds their records to the results. It returns the sample gaps that the
 // node reports. It must add records only once the response is whole, and then set [nodeQuery.merged]. It is called concurrently.
-type tasksFunc func(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(bytes int) bool) (query.Silence, error)
+type tasksFunc func(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(bytes int) bool) (query.SampleGaps, error)
 
-// A merging runs some operations in one fan-out. All operations of a node have the same sources.
+// A merging runs some operations in one fan-out. All operations of a node have the same replicas.
 type merging struct {
 	fleet *Fleet
 	known topology
-	// ops, plans and covered are parallel. A plan has the targets that are not in the coverage yet.
+	// ops, plans and covered are parallel. A plan has the node periods that are not in the coverage yet.
 	ops     []operation
 	plans   []plan
 	covered []coverage.Coverage
@@ -76,17 +76,17 @@ func (f *Fleet) planMerging(ctx context.Context, ops []operation, timeout time.D
 		if err != nil {
 			return nil, err
 		}
-		p.shareTargets(m.plans[:i])
+		p.shareNodePeriods(m.plans[:i])
 		m.timeout = p.timeout
-		op.unplanned = withoutTargets(op.unplanned, p.targets)
+		op.unplanned = withoutPlanned(op.unplanned, p.nodePeriods)
 	}
 	return m, nil
 }
 
-// withoutTargets returns those of some sorted nodes that have no target.
-func withoutTargets(nodes []string, targets []Target) (rest []string) {
+// withoutPlanned returns the sorted nodes without the ones that have a node period.
+func withoutPlanned(nodes []string, nodePeriods []NodePeriod) (rest []string) {
 	planned := make([]bool, len(nodes))
-	for _, t := range targets {
+	for _, t := range nodePeriods {
 		if i, ok := slices.BinarySearch(nodes, t.Node); ok {
 			planned[i] = true
 		}
@@ -99,20 +99,20 @@ func withoutTargets(nodes []string, targets []Target) (rest []string) {
 	return rest
 }
 
-// run sends the remaining targets, and returns the coverage of each operation. Only responses in transit count against the budget.
+// run sends the remaining node periods, and returns the coverage of each operation. Only responses in transit count against the budget.
 func (m *merging) run(ctx context.Context, send tasksFunc) ([]coverage.Coverage, error) {
 	index := numberNodes(m.plans)
-	begin := m.fleet.admissionFor(ctx, nodePeriods(m.plans, index)...)
+	begin := m.fleet.admissionFor(ctx, spansByNode(m.plans, index)...)
 	run, err := m.fleet.admit(ctx, begin, len(index), m.timeout)
 	if err != nil {
 		return nil, err
 	}
 	all, tasks := m.tasks(index)
-	silences := make([]query.Silence, len(all))
+	gapsByNode := make([]query.SampleGaps, len(all))
 	release, err := run(all, inTransit(func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
-		silence, err := send(ctx, via, &all[i], tasks[i], reserve)
+		sampleGaps, err := send(ctx, via, &all[i], tasks[i], reserve)
 		if err == nil {
-			silences[i] = silence
+			gapsByNode[i] = sampleGaps
 		}
 		return err
 	}))
@@ -122,7 +122,7 @@ func (m *merging) run(ctx context.Context, send tasksFunc) ([]coverage.Coverage,
 	release()
 	for i := range all {
 		for _, t := range tasks[i] {
-			if err := m.report(t, &all[i], silences[i]); err != nil {
+			if err := m.report(t, &all[i], gapsByNode[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -152,14 +152,14 @@ func (m *merging) tasks(index map[string]int) (all []nodeQuery, tasks [][]task) 
 	all = make([]nodeQuery, len(index))
 	tasks = make([][]task, len(index))
 	for i, p := range m.plans {
-		for j, t := range p.targets {
+		for j, t := range p.nodePeriods {
 			at := index[t.Node]
 			if tasks[at] == nil {
 				all[at] = m.known.nodeQuery(t)
 				m.recallFailures(&all[at])
 			}
 			all[at].period = span(all[at].period, t.period())
-			tasks[at] = append(tasks[at], task{&p.targets[j], i})
+			tasks[at] = append(tasks[at], task{&p.nodePeriods[j], i})
 		}
 	}
 	return all, tasks
@@ -173,17 +173,17 @@ func (m *merging) recallFailures(n *nodeQuery) {
 }
 
 // report adds a task that has run to the coverage of its operation.
-func (m *merging) report(t task, from *nodeQuery, silence query.Silence) error {
+func (m *merging) report(t task, from *nodeQuery, sampleGaps query.SampleGaps) error {
 	op := &m.ops[t.operation]
 	c := &m.ofNode
 	*c = coverage.Coverage{Nodes: c.Nodes[:0]}
-	counted, whole := from.report(c, *t.Target)
-	silence.Gaps = from.sources.Gaps(t.period(), m.fleet.Resolution, silence.Gaps)
+	counted, whole := from.report(c, *t.NodePeriod)
+	sampleGaps.Gaps = from.replicas.Gaps(t.period(), m.fleet.Resolution, sampleGaps.Gaps)
 	if counted && op.report != nil {
-		silence = op.report(c, from, silence)
+		sampleGaps = op.report(c, from, sampleGaps)
 	}
 	if whole {
-		silence.Record(c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}, AnyDelay: op.anyDelay})
+		sampleGaps.Record(c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}, AnyDelay: op.anyDelay})
 	}
 	if op.narrow != nil {
 		if err := op.narrow(c, from); err != nil {
@@ -194,7 +194,7 @@ func (m *merging) report(t task, from *nodeQuery, silence query.Silence) error {
 	return nil
 }
 
-// finish adds what does not depend on targets to the coverage of an operation, and redacts it.
+// finish adds what does not depend on node periods to the coverage of an operation, and redacts it.
 func (m *merging) finish(operation int) error {
 	op := &m.ops[operation]
 	c := m.plans[operation].coverage()
@@ -202,7 +202,7 @@ func (m *merging) finish(operation int) error {
 	c.Add(&m.covered[operation])
 	for _, node := range op.unplanned {
 		var ofNode coverage.Coverage
-		if err := op.narrow(&ofNode, new(m.known.nodeQuery(Target{Node: node}))); err != nil {
+		if err := op.narrow(&ofNode, new(m.known.nodeQuery(NodePeriod{Node: node}))); err != nil {
 			return err
 		}
 		c.Add(&ofNode)
@@ -218,7 +218,7 @@ func (m *merging) finish(operation int) error {
 func numberNodes(plans []plan) map[string]int {
 	index := map[string]int{}
 	for i := range plans {
-		for _, t := range plans[i].targets {
+		for _, t := range plans[i].nodePeriods {
 			if _, ok := index[t.Node]; !ok {
 				index[t.Node] = len(index)
 			}
@@ -227,11 +227,11 @@ func numberNodes(plans []plan) map[string]int {
 	return index
 }
 
-// nodePeriods returns the period that spans the targets of each node. index is the result of [numberNodes].
-func nodePeriods(plans []plan, index map[string]int) []period.Period {
+// spansByNode returns the period that spans the node periods of each node. index is the result of [numberNodes].
+func spansByNode(plans []plan, index map[string]int) []period.Period {
 	periods := make([]period.Period, len(index))
 	for i := range plans {
-		for _, t := range plans[i].targets {
+		for _, t := range plans[i].nodePeriods {
 			at := index[t.Node]
 			if periods[at] == (period.Period{}) {
 				periods[at] = t.period()

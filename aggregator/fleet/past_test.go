@@ -35,7 +35,7 @@ func TestNodesConfirmOlderPods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &unlistedAgents{}
 		f := newFleet(t, nodes{"a", "b"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
-		f.Placements = onlyOn("b")
+		f.PodLocations = onlyOn("b")
 		now := time.Now().Unix()
 		for pod, want := range map[string]bool{"old": true, "unknown": false} {
 			q := model.Query{Pods: true, Namespace: "shop", Pod: pod, From: now - 600, To: now}

@@ -15,8 +15,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// A Target is the part of a query that concerns one node.
-type Target struct {
+// A NodePeriod is the part of a query that concerns one node.
+type NodePeriod struct {
 	// Node is the node whose samples are read. The coverage reports this name.
 	Node string
 	// From and To are the first and the last slot of the period, in Unix seconds.
@@ -34,10 +34,10 @@ type Target struct {
 	probe string
 }
 
-func (t *Target) period() period.Period { return periodOf(t.From, t.To) }
+func (t *NodePeriod) period() period.Period { return periodOf(t.From, t.To) }
 
 // evaluated returns the period without the slots that are only read ahead.
-func (t *Target) evaluated() period.Period {
+func (t *NodePeriod) evaluated() period.Period {
 	if t.until == 0 {
 		return t.period()
 	}
@@ -49,7 +49,7 @@ func periodOf(first, last int64) period.Period {
 	return period.Period{From: max(first, -register.Forever), To: min(last, register.Forever-1) + 1}
 }
 
-// A selection holds the parts of a query that determine its targets.
+// A selection holds the parts of a query that determine its node periods.
 type selection struct {
 	node           string          // if set, the only node
 	namespace, pod string          // if set, only nodes that may hold their samples
@@ -66,7 +66,7 @@ type selection struct {
 	everywhere bool
 	// route limits the nodes of scraped series.
 	route routing.Route
-	// sources, if not empty, limits the targets to the nodes that may have read any of them.
+	// sources, if not empty, limits the plan to the nodes that may have read any of them.
 	sources []labelled.Source
 }
 
@@ -82,14 +82,14 @@ func (s *selection) matches(namespace string) bool {
 	return (s.namespace == "" || s.namespace == namespace) && s.where.Match(model.NamespaceLabel, namespace)
 }
 
-// A plan lists the targets of a query.
+// A plan lists the node periods of a query.
 type plan struct {
-	targets []Target // shared with other plans, and thus read-only
+	nodePeriods []NodePeriod // shared with other plans, and thus read-only
 	// view is the snapshot that the planner used, or nil.
 	view *snapshot.View
 	// absent is set if the namespace or pod is ruled out on every node.
 	absent bool
-	// ruledOut counts the nodes that are no targets because of the placements.
+	// ruledOut counts the nodes that the pod locations have ruled out.
 	ruledOut int
 	// offRoute counts the expected nodes that the route omits. They count as if they had responded without series.
 	offRoute int
@@ -100,7 +100,7 @@ type plan struct {
 	unnamed    []register.Count
 }
 
-// plan returns the targets of a selection under a grant that is not empty.
+// plan returns the node periods of a selection under a grant that is not empty.
 func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selection, timeout time.Duration) (plan, error) {
 	s.node, s.where = g.Routing(s.node, s.where)
 	if !s.everywhere {
@@ -115,7 +115,7 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	}
 	p := plan{timeout: timeout}
 	indexed := s.namespace != "" && s.node == ""
-	placed := f.Placements != nil && s.node == "" && s.byNamespace()
+	placed := f.PodLocations != nil && s.node == "" && s.byNamespace()
 	if indexed || placed || s.latest {
 		// A refresh may wait for nodes that the query does not need, so it gets only half
 		// of the timeout.
@@ -138,7 +138,7 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	if known.inventory != nil && (s.node == "" || !known.expects(s.node)) {
 		p.knownSince = known.inventory.Register.KnownSince(s.period().From)
 	}
-	var probes []Target
+	var probes []NodePeriod
 	if known.inventory != nil && s.node == "" {
 		var others []indexGap
 		if p.view != nil {
@@ -159,8 +159,8 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		nodes = known.readersOf(s.sources, nodes, s.period(), f.Resolution)
 	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
-	p.targets, err = s.targets(ctx, nodes)
-	p.targets = append(p.targets, probes...)
+	p.nodePeriods, err = s.nodePeriods(ctx, nodes)
+	p.nodePeriods = append(p.nodePeriods, probes...)
 	return p, err
 }
 
@@ -181,16 +181,16 @@ func (p topology) planRoute(ctx context.Context, s *selection, timeout time.Dura
 		planned.knownSince = p.inventory.Register.KnownSince(s.period().From)
 		planned.describe(p.inventory.Register, s.period())
 	}
-	planned.targets, err = s.targets(ctx, nodes)
+	planned.nodePeriods, err = s.nodePeriods(ctx, nodes)
 	return planned, err
 }
 
-// shareTargets replaces the targets with equal ones of another plan, if there are any. A list of label
+// shareNodePeriods replaces the node periods with equal ones of another plan, if there are any. A list of label
 // names has dozens of such plans, and holds them while it waits for admission.
-func (p *plan) shareTargets(others []plan) {
+func (p *plan) shareNodePeriods(others []plan) {
 	for _, other := range others {
-		if slices.Equal(p.targets, other.targets) {
-			p.targets = other.targets
+		if slices.Equal(p.nodePeriods, other.nodePeriods) {
+			p.nodePeriods = other.nodePeriods
 			return
 		}
 	}
@@ -205,7 +205,7 @@ func (p *plan) describe(r *register.View, during period.Period) {
 }
 
 // ruleOut returns nodes without those that ran no pod of the selected namespaces in the period.
-// That takes two sources: the index, up to a node's last report, and the placements since then.
+// That takes two records: the index, up to a node's last report, and the pod locations since then.
 // A node remains if either has such a pod, or if they do not span the period together.
 func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []string {
 	without := view.Without(s.matches, s.from)
@@ -222,12 +222,12 @@ func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []stri
 }
 
 // ranNoPod returns a function that reports whether a node is in since, and has run no pod of a matching
-// namespace since the time that it has there. Without placements, that is true of no node. ranNoPod changes since.
+// namespace since the time that it has there. Without pod locations, that is true of no node. ranNoPod changes since.
 func (f *Fleet) ranNoPod(since map[string]int64, matches func(namespace string) bool) func(node string) bool {
-	if f.Placements == nil || len(since) == 0 {
+	if f.PodLocations == nil || len(since) == 0 {
 		return func(string) bool { return false }
 	}
-	f.Placements.RuleOut(since, matches)
+	f.PodLocations.RuleOut(since, matches)
 	return func(node string) bool {
 		_, remains := since[node]
 		return remains
@@ -245,18 +245,18 @@ func (f *Fleet) view(ctx context.Context, s selection, timeout time.Duration) *s
 	return f.Snapshot.Locate(ctx, s.namespace, s.pod, s.to)
 }
 
-// targets assigns the period to each node that matches the selector.
-func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error) {
-	targets := make([]Target, 0, len(nodes))
+// nodePeriods assigns the period to each node that matches the selector.
+func (s selection) nodePeriods(ctx context.Context, nodes []string) ([]NodePeriod, error) {
+	nodePeriods := make([]NodePeriod, 0, len(nodes))
 	for _, node := range nodes {
 		if s.where != nil && ctx.Err() != nil { // A long regular expression is slow to match.
 			return nil, ctx.Err()
 		}
 		if s.where.Match(model.NodeLabel, node) {
-			targets = append(targets, Target{Node: node, From: s.from, To: s.to, named: s.node != "", dated: s.anyDelay, until: s.until})
+			nodePeriods = append(nodePeriods, NodePeriod{Node: node, From: s.from, To: s.to, named: s.node != "", dated: s.anyDelay, until: s.until})
 		}
 	}
-	return targets, nil
+	return nodePeriods, nil
 }
 
 // nodes returns all expected nodes, or only node if it is set. That node may also have departed.
@@ -283,10 +283,10 @@ func (f *Fleet) nodes(known topology, node string) ([]string, error) {
 	return nil, query.Errorf(query.NotFound, "node %q is not expected; this aggregator expects %s", node, obs.Count(len(nodes), "node"))
 }
 
-// nodesOf returns the node of each target. The result is not nil.
-func nodesOf(targets []Target) []string {
-	nodes := make([]string, 0, len(targets))
-	for _, t := range targets {
+// nodesOf returns the node of each node period. The result is not nil.
+func nodesOf(nodePeriods []NodePeriod) []string {
+	nodes := make([]string, 0, len(nodePeriods))
+	for _, t := range nodePeriods {
 		nodes = append(nodes, t.Node)
 	}
 	return nodes

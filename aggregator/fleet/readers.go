@@ -24,7 +24,7 @@ func (p topology) readersOf(sources []labelled.Source, nodes []string, during pe
 		if isUnknown && (a.Alive || usual()) {
 			return true
 		}
-		n := p.sources(node)
+		n := p.replicas(node)
 		if !n.HasReported() { // A new agent is likely to have the flags of the others.
 			hasAgent := p.direct == nil || !p.direct.Reads(node)
 			return hasAgent && usual()

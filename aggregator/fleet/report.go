@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// coverage returns the part of a plan's coverage that does not depend on its targets.
+// coverage returns the part of a plan's coverage that does not depend on its node periods.
 func (p *plan) coverage() coverage.Coverage {
-	c := coverage.Coverage{Expected: p.offRoute, Answered: p.offRoute, Nodes: make([]string, 0, len(p.targets)), KnownSince: p.knownSince}
+	c := coverage.Coverage{Expected: p.offRoute, Answered: p.offRoute, Nodes: make([]string, 0, len(p.nodePeriods)), KnownSince: p.knownSince}
 	for _, u := range p.unnamed {
 		c.Expected, c.Answered = c.Expected+1, c.Answered+1
 		c.Lost = append(c.Lost, coverage.Absence{Node: obs.Count(u.Nodes, "unnamed node"), From: u.From, To: u.To, Why: coverage.NoRoom})
@@ -19,9 +19,9 @@ func (p *plan) coverage() coverage.Coverage {
 	return c
 }
 
-// report adds a target of the node to a coverage, after the run. The node is not counted if it did
-// not exist in the target's period, unless the query names it. whole reports whether it existed, and is not missing.
-func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
+// report adds a node period of the node to a coverage, after the run. The node is not counted if it did
+// not exist in that period, unless the query names it. whole reports whether it existed, and is not missing.
+func (r *nodeQuery) report(c *coverage.Coverage, t NodePeriod) (counted, whole bool) {
 	p := t.period()
 	early := r.precedesNode(t)
 	if early {
@@ -29,12 +29,12 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	}
 	unkept := r.unkept.Within(p)
 	var expired period.Set
-	if r.probe == "" { // Otherwise, the node has another target for that time.
-		expired = r.sources.Expired(p)
+	if r.probe == "" { // Otherwise, the node has another node period for that time.
+		expired = r.replicas.Expired(p)
 	}
 	var skewed []coverage.Absence
 	if !r.timeless {
-		skewed = r.sources.Skewed(p)
+		skewed = r.replicas.Skewed(p)
 	}
 	if t.dated && r.direct != nil {
 		skewed = append(skewed, r.direct.Skewed(r.node, t.period(), t.evaluated().To-1)...)
@@ -42,8 +42,8 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	hasLosses := len(unkept)+len(expired)+len(skewed) > 0
 	// An older agent lists no periods, so only its data shows that it has outlived an earlier Node.
 	hasData := r.merged || r.returnedSamples
-	absent := !hasLosses && (early || r.sources.Absent(p))
-	existed := hasLosses || r.ahead != 0 || r.sources.Existed(p)
+	absent := !hasLosses && (early || r.replicas.Absent(p))
+	existed := hasLosses || r.ahead != 0 || r.replicas.Existed(p)
 	if absent {
 		existed = hasData || early && r.fromCopy()
 	}
@@ -55,13 +55,13 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	if r.asked {
 		c.Asked++
 	}
-	hasOnlyLaterData := early && r.sources.HasPeriods()
+	hasOnlyLaterData := early && r.replicas.HasPeriods()
 	if absent && (!hasData || hasOnlyLaterData) { // Whatever its agent reports concerns a later time.
 		c.Answered++
 		return true, false
 	}
-	served := r.sources.Served(r.pieces)
-	copied := r.fromCopy() && len(served.Intersect(r.sources.Needed(p))) > 0
+	served := r.replicas.Served(r.pieces)
+	copied := r.fromCopy() && len(served.Intersect(r.replicas.Needed(p))) > 0
 	if copied {
 		c.FromCopies++
 	}
@@ -69,7 +69,7 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	if len(r.exempt) > 0 {
 		accounted = served.Union(r.exempt)
 	}
-	rest := r.sources.Rest(p, accounted)
+	rest := r.replicas.Rest(p, accounted)
 	for _, e := range expired.Subtract(accounted) {
 		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: e.From, To: e.To, Why: coverage.Expired})
 	}
@@ -77,7 +77,7 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	for _, u := range unkept {
 		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
 	}
-	if !r.timeless && r.ahead != 0 && r.sources.MayBeSkewed(p, r.ahead) {
+	if !r.timeless && r.ahead != 0 && r.replicas.MayBeSkewed(p, r.ahead) {
 		why := query.ClockError{Ahead: r.ahead}
 		c.Missing = append(c.Missing, coverage.Missing{Node: r.node, Outcome: coverage.Refused, WrongClock: true, Err: why.Error()})
 		return true, false
@@ -95,14 +95,14 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	return true, false
 }
 
-// precedesNode reports whether the node existed only in the slots that a target reads ahead.
-func (r *nodeQuery) precedesNode(t Target) bool {
+// precedesNode reports whether the node existed only in the slots that a node period reads ahead.
+func (r *nodeQuery) precedesNode(t NodePeriod) bool {
 	p := t.evaluated()
 	if p == t.period() {
 		return false
 	}
-	absent := r.sources.Absent(p) || r.sources.CreatedAfter(p)
-	return absent && r.sources.Existed(t.period())
+	absent := r.replicas.Absent(p) || r.replicas.CreatedAfter(p)
+	return absent && r.replicas.Existed(t.period())
 }
 
 // missing explains why the node lacks time that agent may have. agent is empty if it is unknown.

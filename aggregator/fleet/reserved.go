@@ -27,11 +27,11 @@ type Reserved struct {
 // Reserve returns a new share of the fan-out.
 func (s *Scoped) Reserve() *Reserved { return &Reserved{s.fleet, s.policy, s.fleet.Fanout.Reserve()} }
 
-// Plan returns the targets that hold samples of the named pods between two slots, in Unix seconds. If
+// Plan returns the node periods that hold samples of the named pods between two slots, in Unix seconds. If
 // namespace is empty, the names are those of nodes. Plan returns nodes of the given view, and departed
-// nodes that have a copy. It never waits. The caller may change the period of each target. A namespace
+// nodes that have a copy. It never waits. The caller may change From and To. A namespace
 // outside the scope is an error.
-func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace string, names []string, from, to int64) ([]Target, error) {
+func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace string, names []string, from, to int64) ([]NodePeriod, error) {
 	g, err := r.policy.Scope(ctx).Samples(ctx, query.Subject{Pods: namespace != "", Namespace: namespace})
 	if err != nil || g.Empty() {
 		return nil, cmp.Or(err, g.Refusal)
@@ -44,7 +44,7 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 			nodes = r.fleet.beyondIndex(known, nodes, r.fleet.indexGaps(view, known.inventory.Register), &s)
 		}
 	} else {
-		for _, name := range names { // name may be part of a long URL, which a target would retain
+		for _, name := range names { // name may be part of a long URL, which a node period would retain
 			if n, ok := view.On(name); ok {
 				nodes = append(nodes, n.Name())
 			} else if known.inventory != nil && known.inventory.Register.Node(name) != nil {
@@ -52,14 +52,14 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 			}
 		}
 	}
-	targets, err := s.targets(ctx, nodes)
-	for i := range targets {
-		if on, ok := view.On(targets[i].Node); !ok || on.Missing() != nil {
-			n := known.sources(targets[i].Node)
-			targets[i].Copied = max(0, min(to, model.SlotOf(time.Unix(n.CopiedUntil()-1, 0), max(r.fleet.Resolution, time.Second))))
+	nodePeriods, err := s.nodePeriods(ctx, nodes)
+	for i := range nodePeriods {
+		if on, ok := view.On(nodePeriods[i].Node); !ok || on.Missing() != nil {
+			n := known.replicas(nodePeriods[i].Node)
+			nodePeriods[i].Copied = max(0, min(to, model.SlotOf(time.Unix(n.CopiedUntil()-1, 0), max(r.fleet.Resolution, time.Second))))
 		}
 	}
-	return slices.DeleteFunc(targets, func(t Target) bool {
+	return slices.DeleteFunc(nodePeriods, func(t NodePeriod) bool {
 		_, ok := view.On(t.Node)
 		return !ok && t.Copied < from
 	}), err
@@ -75,14 +75,14 @@ func (r *Reserved) topology() topology {
 
 // A Stream is a select whose replies are delivered as they arrive.
 type Stream struct {
-	// Query selects the series. The period of each target replaces its From and To.
+	// Query selects the series. Each node period replaces its From and To.
 	Query model.Query
 	// Page is the longest period of one request, and Resolution is the sampling interval.
 	// Page must be a positive multiple of Resolution.
 	Page, Resolution time.Duration
 	Timeout          time.Duration
-	// Deliver receives each page of target i, and returns whether to request the next one. It
-	// is called concurrently for different targets.
+	// Deliver receives each page of node period i, and returns whether to request the next one. It
+	// is called concurrently for different node periods.
 	Deliver func(i int, p Page) bool
 }
 
@@ -97,18 +97,18 @@ type Page struct {
 	Partial bool
 }
 
-// Select runs a stream and returns when all targets are done. The targets must come from
+// Select runs a stream and returns when all node periods are done. The node periods must come from
 // [Reserved.Plan], which authorizes them, for the namespace of the query. If an agent fails, a copy
 // provides the remaining pages. If no agent provides them, they are delivered as one page with an
 // error. If the query is not admitted, Select returns the error and delivers nothing.
-func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error {
-	run, err := r.fleet.admit(ctx, r.share.Begin, len(targets), s.Timeout)
+func (r *Reserved) Select(ctx context.Context, nodePeriods []NodePeriod, s Stream) error {
+	run, err := r.fleet.admit(ctx, r.share.Begin, len(nodePeriods), s.Timeout)
 	if err != nil {
 		return err
 	}
 	page, slot := int64(s.Page/time.Second), int64(s.Resolution/time.Second)
-	known, all, left := r.topology(), make([]nodeQuery, len(targets)), slices.Clone(targets)
-	for i, t := range targets {
+	known, all, left := r.topology(), make([]nodeQuery, len(nodePeriods)), slices.Clone(nodePeriods)
+	for i, t := range nodePeriods {
 		all[i] = known.nodeQuery(t)
 	}
 	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
@@ -116,7 +116,7 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 		for t.From <= t.To {
 			q.From, q.To = t.From, min(t.To, t.From+page-slot)
 			reply, err := via.Select(ctx, t.Node, q, reserve)
-			if state.corrected || err != nil && state.sources.HasCopies() {
+			if state.corrected || err != nil && state.replicas.HasCopies() {
 				return err // the next attempt resumes here
 			}
 			first = cmp.Or(first, err)
@@ -124,7 +124,7 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 			if failed, ok := errors.AsType[*agents.Error](err); ok {
 				p.Err, p.Partial = fmt.Errorf("%s: %w", failed.Outcome, failed.Err), failed.Part
 			} else if err == nil {
-				_, p.Err = state.lack(Target{From: q.From, To: q.To})
+				_, p.Err = state.lack(NodePeriod{From: q.From, To: q.To})
 				p.Partial = p.Err != nil
 			}
 			t.From = q.To + slot
@@ -149,9 +149,9 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 	return nil
 }
 
-// lack returns why the current pieces do not serve all of a target's period, or nil. final is set if
+// lack returns why the current pieces do not serve all of a node period, or nil. final is set if
 // the samples are lost, so that a retry is useless.
-func (r *nodeQuery) lack(t Target) (final bool, _ error) {
+func (r *nodeQuery) lack(t NodePeriod) (final bool, _ error) {
 	var c coverage.Coverage
 	t.named = true
 	r.report(&c, t)

@@ -59,7 +59,7 @@ func (r *revision) review(known topology, now time.Time) {
 	all := period.Period{To: register.Forever}
 	nodes, changed := make(map[string]reviewed, len(r.nodes)), false
 	for _, entry := range known.inventory.Register.Nodes() {
-		n := known.sources(entry.Name)
+		n := known.replicas(entry.Name)
 		is, was := reviewed{sampled: entry.Periods.Union(entry.Unsampled), lost: entry.Skewed, end: n.End()}, r.nodes[entry.Name]
 		for _, l := range n.Rest(all, nil).Lost {
 			is.lost = is.lost.Union(period.Set{{From: l.From, To: l.To}})

@@ -13,7 +13,7 @@ import (
 // maxRoundWeight limits the operations of a round, so that agents accept any request of it; see [call.weight].
 const maxRoundWeight = eval.MaxPatternSize
 
-// A round sends the operations of several calls to each node in one request, and equal ones once. It chooses the sources of
+// A round sends the operations of several calls to each node in one request, and equal ones once. It chooses the replicas of
 // each node once. Each call then sends its own requests for what remains: nodes that no single agent can serve, and
 // operations that an agent has deferred.
 type round struct {

@@ -20,7 +20,7 @@ var errInterrupted = errors.New("the response of a node could not be merged")
 // runSeries runs a merging of series, in a round with other queries if possible.
 func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]coverage.Coverage, error) {
 	member := memberOf(ctx)
-	if r.logs != nil || member == nil && !isGathered(ctx) {
+	if r.logs != nil || member == nil && !isCoalesced(ctx) {
 		return m.run(ctx, r.send)
 	}
 	switch c := newCall(ctx, r, m); {
@@ -29,7 +29,7 @@ func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]cove
 	case member != nil:
 		return member.share(c)
 	default:
-		return f.lobby.share(c)
+		return f.coalescer.share(c)
 	}
 }
 
@@ -37,10 +37,10 @@ func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]cove
 type call struct {
 	*seriesRun
 	ctx context.Context
-	// planned has the plans before the round. period spans their targets, and targets counts them.
-	planned []plan
-	period  period.Period
-	targets int
+	// planned has the plans before the round. period spans their node periods, and nodePeriods counts them.
+	planned     []plan
+	period      period.Period
+	nodePeriods int
 	// weight is the size of the operations in bytes, plus that of their patterns.
 	weight int
 	// done is closed after the round.
@@ -48,7 +48,7 @@ type call struct {
 
 	mu      sync.Mutex
 	merging *merging
-	served  [][]bool // by operation and target
+	served  [][]bool // by operation and node period
 	// cutShort is set if the round has served some nodes, and had no time left for others.
 	cutShort bool
 	err      error
@@ -58,11 +58,11 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 	c := &call{seriesRun: r, ctx: ctx, planned: slices.Clone(m.plans), merging: m, done: make(chan struct{})}
 	c.period = r.operations[0].period()
 	for i, o := range r.operations {
-		targets := len(m.plans[i].targets)
+		nodePeriods := len(m.plans[i].nodePeriods)
 		c.period = span(c.period, o.period())
-		c.targets += targets
+		c.nodePeriods += nodePeriods
 		c.weight += len(o.encoded) + o.sent.PatternSize()
-		c.served = append(c.served, make([]bool, targets))
+		c.served = append(c.served, make([]bool, nodePeriods))
 	}
 	return c
 }
@@ -70,7 +70,7 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 // gainsFromRound reports whether the requests may be much of the call's cost. For a long period, that holds only for scraped
 // series, which most nodes lack.
 func (c *call) gainsFromRound() bool {
-	return c.targets > 0 && c.weight <= maxCallWeight && (wire.LengthOf(c.period) == wire.Short || c.scrapes != nil)
+	return c.nodePeriods > 0 && c.weight <= maxCallWeight && (wire.LengthOf(c.period) == wire.Short || c.scrapes != nil)
 }
 
 // update changes the call's state, unless it has failed or ended.
@@ -99,18 +99,18 @@ func (c *call) deliver(t sharedTask, d *delivery, sentAs int, records [][]byte) 
 	from.asked = true
 	from.merged = false
 	c.update(func() error {
-		from.sources.SetKinds(c.merging.known.kinds)
-		c.served[operation][t.target] = true
+		from.replicas.SetKinds(c.merging.known.kinds)
+		c.served[operation][t.nodePeriod] = true
 		if len(records) > 0 {
 			if err := c.add(operation, from, slices.Clone(records)); err != nil {
 				from.settle(&fanout.Result{Outcome: coverage.Truncated, Err: err})
 			}
 		}
-		return c.merging.report(task{&c.planned[operation].targets[t.target], operation}, from, d.reply.Silence)
+		return c.merging.report(task{&c.planned[operation].nodePeriods[t.nodePeriod], operation}, from, d.reply.SampleGaps)
 	})
 }
 
-// await waits for the round, and removes the targets that it has served from the plans. The round no longer uses the call afterwards.
+// await waits for the round, and removes the node periods that it has served from the plans. The round no longer uses the call afterwards.
 func (c *call) await() error {
 	select {
 	case <-c.done:
@@ -122,13 +122,13 @@ func (c *call) await() error {
 		if !slices.Contains(served, true) {
 			continue
 		}
-		var rest []Target
-		for j, t := range c.planned[i].targets {
+		var rest []NodePeriod
+		for j, t := range c.planned[i].nodePeriods {
 			if !served[j] {
 				rest = append(rest, t)
 			}
 		}
-		c.merging.plans[i].targets = rest
+		c.merging.plans[i].nodePeriods = rest
 	}
 	return c.err
 }

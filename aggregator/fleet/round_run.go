@@ -40,7 +40,7 @@ func (o *sharedOperation) isWithdrawn() bool {
 // A sharedTask is a [task] in a round. There may be a million, so it has only indexes.
 type sharedTask struct {
 	call, operation, distinct uint16
-	target                    int32
+	nodePeriod                int32
 }
 
 // newRoundRun returns the run of some calls. index is the result of [numberNodes].
@@ -57,14 +57,14 @@ func newRoundRun(calls []*call, index map[string]int) *roundRun {
 	for i, c := range calls {
 		for j, p := range c.planned {
 			next := sharedTask{call: uint16(i), operation: uint16(j), distinct: r.number(c.operations[j])}
-			for k, t := range p.targets {
+			for k, t := range p.nodePeriods {
 				at := index[t.Node]
 				if r.tasks[at] == nil {
 					r.nodes[at] = known.nodeQuery(t)
 					c.merging.recallFailures(&r.nodes[at])
 				}
 				r.nodes[at].period = span(r.nodes[at].period, t.period())
-				next.target = int32(k)
+				next.nodePeriod = int32(k)
 				r.tasks[at] = append(r.tasks[at], next)
 			}
 		}

@@ -48,7 +48,7 @@ func (p *panel) run(t *testing.T, f *Fleet) {
 		time.AfterFunc(p.cancelAfter, cancel)
 	}
 	m := eval.NewMerger(counting(p.matchers...), p.limit)
-	outcomes, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: p.namespaces}).Series(Gathered(ctx), []*eval.Merger{m}, 5*time.Second)
+	outcomes, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: p.namespaces}).Series(Coalesced(ctx), []*eval.Merger{m}, 5*time.Second)
 	got := "failed"
 	if err == nil {
 		got = fmt.Sprintf("%v from %d nodes", counted(m), outcomes[0].Coverage.Answered)

@@ -8,13 +8,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/replicas"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// maxCorrections limits how often the responses for one node may overturn the choice of its sources.
+// maxCorrections limits how often the responses for one node may overturn the choice of its replicas.
 // An honest agent does so once, and a node has about three.
 const maxCorrections = 8
 
@@ -22,20 +22,20 @@ var errCorrected = errors.New("the periods that its agents store kept changing d
 
 // A nodeQuery is the state of one node within a query.
 type nodeQuery struct {
-	node    string
-	period  period.Period
-	sources sources.Node
-	probe   string // see [Target]
+	node     string
+	period   period.Period
+	replicas replicas.Node
+	probe    string // see [NodePeriod]
 	// unkept is the time without samples because the node had no agent; see [Direct].
 	unkept period.Set
 	direct Direct // may be nil
 	// exempt is the time that counts as served although no agent may have delivered it.
 	exempt period.Set
 
-	// pieces are the sources of the current attempt. After the run, they are those that delivered,
+	// pieces are the replicas of the current attempt. After the run, they are those that delivered,
 	// or none.
 	pieces []agents.Piece
-	// also lists the agents that supplement them; see [agents.Route.Also].
+	// also lists the agents that supplement them; see [agents.ReadPlan.Also].
 	also  []string
 	asked bool
 	// returnedSamples is set by a select if the node's own agent has returned samples.
@@ -47,17 +47,17 @@ type nodeQuery struct {
 	// timeless is set if the result does not depend on the node's clock.
 	timeless bool
 	// merged is set by an operation once it has passed on data that it cannot take back. No other
-	// source is tried then, because that data would count twice.
+	// replica is tried then, because that data would count twice.
 	merged      bool
 	corrected   bool // a response has overturned the current attempt
 	corrections int
 	failures    map[string]fanout.Result // by agent
-	abandoned   *fanout.Result           // a failure that no other source can make up for
+	abandoned   *fanout.Result           // a failure that no other replica can make up for
 }
 
-// nodeQuery returns the initial state of a target.
-func (p topology) nodeQuery(t Target) nodeQuery {
-	return nodeQuery{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe, unkept: p.unkept(t.Node), direct: p.direct}
+// nodeQuery returns the initial state of a node period.
+func (p topology) nodeQuery(t NodePeriod) nodeQuery {
+	return nodeQuery{node: t.Node, period: t.period(), replicas: p.replicas(t.Node), probe: t.probe, unkept: p.unkept(t.Node), direct: p.direct}
 }
 
 // An attemptFunc runs an operation for node i on the given agents. If it fails, it may be called
@@ -97,20 +97,20 @@ func (f *Fleet) runAdmitted(ctx context.Context, q *fanout.Query, all []nodeQuer
 	}
 }
 
-// chooseAll chooses the sources of the pending nodes, and returns those that have any. The first
+// chooseAll chooses the replicas of the pending nodes, and returns those that have any. The first
 // own of them need only the node's own agent. It overwrites pending.
 func chooseAll(all []nodeQuery, pending []int) (order []int, own int) {
 	order = pending[:0]
 	var copies []int
 	for _, i := range pending {
 		r := &all[i]
-		r.pieces = r.sources.Choose(r.period)
+		r.pieces = r.replicas.Choose(r.period)
 		if r.probe != "" {
-			if holder := r.sources.Holder(r.probe); holder != "" {
+			if holder := r.replicas.Holder(r.probe); holder != "" {
 				r.pieces = []agents.Piece{{Agent: holder, Period: r.period}}
 			}
 		}
-		r.also = r.sources.Supplements(r.period, r.pieces)
+		r.also = r.replicas.Supplements(r.period, r.pieces)
 		if len(r.pieces) == 0 && len(r.also) > 0 { // The node has no samples of the period.
 			r.pieces, r.also = []agents.Piece{{Agent: r.also[0], Period: r.period}}, r.also[1:]
 		}
@@ -152,7 +152,7 @@ func (r *nodeQuery) agents() []string {
 // fromCopy reports whether any piece is on another node.
 func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
-// try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
+// try makes one attempt. A response that overturns the choice of replicas is no failure of its agent.
 func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFunc, reserve func(int) bool) error {
 	if f.Via == nil {
 		return attempt(ctx, i, f.Agents, reserve)
@@ -163,8 +163,8 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFun
 			r.ahead = ahead
 		}
 	}
-	route := agents.Route{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: isInBatch(ctx)}
-	err := attempt(ctx, i, f.Via(route), func(bytes int) bool { held += bytes; return reserve(bytes) })
+	readPlan := agents.ReadPlan{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: isInBatch(ctx)}
+	err := attempt(ctx, i, f.Via(readPlan), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)
 		return nil
@@ -172,10 +172,10 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFun
 	return err
 }
 
-// check implements [agents.Route.Check].
+// check implements [agents.ReadPlan.Check].
 func (r *nodeQuery) check(agent string, stored period.Set) error {
-	r.sources.Observe(agent, stored)
-	if !r.sources.Suffice(r.period, r.pieces) {
+	r.replicas.Observe(agent, stored)
+	if !r.replicas.Suffice(r.period, r.pieces) {
 		r.corrected = true
 		return errCorrected
 	}
@@ -214,5 +214,5 @@ func (r *nodeQuery) fail(agent string, result fanout.Result) {
 	}
 	r.failures[agent] = result
 	r.asked = r.asked || result.Asked
-	r.sources.Fail(agent)
+	r.replicas.Fail(agent)
 }

@@ -20,8 +20,8 @@ import (
 // maxOutageBytes limits the labels of the targets in an [eval.Outage], so that its request stays below [eval.MaxBody].
 const maxOutageBytes = 128 << 10
 
-// Targets has the history of the targets that should be scraped. *history.History implements it.
-type Targets interface {
+// TargetHistory has the history of the targets that should be scraped. *history.History implements it.
+type TargetHistory interface {
 	Recent(node string) (all []history.Target, known period.Period)
 	Remote() []history.Target
 	Read(period.Period) history.Records
@@ -114,8 +114,8 @@ func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Targ
 	node := from.node
 	changes := s.Changes[node]
 	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
-	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
-	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
+	o.Down = s.Down[node].Union(from.replicas.Deleted()).Within(period.Period{To: eval.Forever})
+	o.Unsynced = from.replicas.Unsynced(s.fleet.Resolution)
 	if len(o.Down) == 0 {
 		return o, nil
 	}

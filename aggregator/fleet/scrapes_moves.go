@@ -36,7 +36,7 @@ func (n *nodeScrapes) unobserved() (all []period.Period) {
 	if len(n.Breaks) == 0 {
 		return nil
 	}
-	for _, down := range n.Down[n.from.node].Union(n.from.sources.Deleted()) {
+	for _, down := range n.Down[n.from.node].Union(n.from.replicas.Deleted()) {
 		earliest := down.From - eval.NoticeTime
 		i := slices.IndexFunc(n.Breaks, func(b period.Period) bool { return b.From <= down.From && earliest < b.To })
 		isRecorded := func(c eval.TargetChange) bool { return c.Moved && earliest <= c.At && c.At < down.To }

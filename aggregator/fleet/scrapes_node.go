@@ -238,7 +238,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 
 // followsPowerLoss reports whether each period of a miss overlaps the time that a power loss may have taken.
 func (n *nodeScrapes) followsPowerLoss(m *eval.Miss) bool {
-	unsynced := n.from.sources.Unsynced(n.fleet.Resolution)
+	unsynced := n.from.replicas.Unsynced(n.fleet.Resolution)
 	missed := m.Lacking.Union(m.Slight)
 	return len(missed) > 0 && !slices.ContainsFunc(missed, func(p period.Period) bool { return len(unsynced.Within(p)) == 0 })
 }
@@ -276,7 +276,7 @@ func (n *nodeScrapes) unrecorded(presumed period.Set) period.Set {
 	if len(presumed) == 0 {
 		return nil
 	}
-	recorded := n.from.sources.Recorded(period.Period{To: eval.Forever})
+	recorded := n.from.replicas.Recorded(period.Period{To: eval.Forever})
 	if len(recorded) == 0 {
 		return nil
 	}
@@ -291,7 +291,7 @@ func (n *nodeScrapes) unrecorded(presumed period.Set) period.Set {
 	return presumed
 }
 
-func (n *nodeScrapes) wasOff() period.Set { return n.from.sources.Disabled(string(labelled.Scrape)) }
+func (n *nodeScrapes) wasOff() period.Set { return n.from.replicas.Disabled(string(labelled.Scrape)) }
 
 // isOutage reports whether an outcome suggests that the agent is down, rather than that the request has failed.
 func isOutage(o coverage.Outcome) bool {

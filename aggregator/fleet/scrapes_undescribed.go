@@ -18,9 +18,9 @@ func (n *nodeScrapes) undescribed() period.Set {
 	p := n.operation.Period()
 	p.To = min(p.To, time.Now().Unix()+1)
 	around := period.Period{From: p.From - shortGap, To: min(p.To+shortGap, time.Now().Unix()+1)}
-	unserved := n.from.sources.Recorded(around).Intersect(n.gaps).Subtract(n.down).Subtract(n.wasOff())
+	unserved := n.from.replicas.Recorded(around).Intersect(n.gaps).Subtract(n.down).Subtract(n.wasOff())
 	if n.report == nil {
-		unserved = unserved.Union(n.from.sources.Needed(p).Subtract(n.Complete).Subtract(n.down))
+		unserved = unserved.Union(n.from.replicas.Needed(p).Subtract(n.Complete).Subtract(n.down))
 	} else {
 		unserved = slices.DeleteFunc(unserved, func(q period.Period) bool { return q.To-q.From <= shortGap })
 	}

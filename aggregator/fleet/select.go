@@ -44,10 +44,10 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 	case q.Latest:
 		result = latest(ctx, p, q)
 		if later := f.createdLater(result.Coverage.Missing, &q); len(later) > 0 {
-			nodes := slices.DeleteFunc(nodesOf(p.targets), func(node string) bool { return later[node] })
+			nodes := slices.DeleteFunc(nodesOf(p.nodePeriods), func(node string) bool { return later[node] })
 			result.Coverage = p.view.Coverage(nodes)
 		}
-		result.Coverage.Lost = known.skewedAt(result.Slot, p.targets)
+		result.Coverage.Lost = known.skewedAt(result.Slot, p.nodePeriods)
 	default:
 		if result, err = f.history(ctx, known, p, q); err != nil {
 			return nil, err
@@ -74,7 +74,7 @@ func (f *Fleet) createdLater(missing []coverage.Missing, q *query.Request) map[s
 	later := map[string]bool{}
 	p := periodOf(q.From, q.Until)
 	for _, m := range missing {
-		if n := known.sources(m.Node); n.Absent(p) || n.CreatedAfter(p) {
+		if n := known.replicas(m.Node); n.Absent(p) || n.CreatedAfter(p) {
 			later[m.Node] = true
 		}
 	}
@@ -91,34 +91,34 @@ func isKnown(view *snapshot.View, q *query.Request) bool {
 }
 
 // absence returns the coverage of a namespace or pod that is on no node: the nodes whose reports
-// show that. The failed nodes were ruled out by the placements.
+// show that. The failed nodes were ruled out by the pod locations.
 func absence(view *snapshot.View) coverage.Coverage {
 	n := view.Coverage(nil).Answered
 	return coverage.Coverage{Expected: n, Asked: n, Answered: n}
 }
 
-// history reads chunks from the targets. They count against the budget until the result is
+// history reads the chunks of the node periods. They count against the budget until the result is
 // closed.
 func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Request) (*query.Result, error) {
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > agents.MaxWhere {
 		where = nil
 	}
-	run, err := f.admit(ctx, f.admissionFor(ctx, periodOf(q.From, q.To)), len(p.targets), p.timeout)
+	run, err := f.admit(ctx, f.admissionFor(ctx, periodOf(q.From, q.To)), len(p.nodePeriods), p.timeout)
 	if err != nil {
 		return nil, err
 	}
-	all, replies := make([]nodeQuery, len(p.targets)), make([]query.Reply, len(p.targets))
-	for i, t := range p.targets {
+	all, replies := make([]nodeQuery, len(p.nodePeriods)), make([]query.Reply, len(p.nodePeriods))
+	for i, t := range p.nodePeriods {
 		all[i], replies[i].Node = known.nodeQuery(t), t.Node
 	}
 	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
-		t, sent := p.targets[i], q.Query
+		t, sent := p.nodePeriods[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
 		reply, err := q.Fetch(sent, reserve, func(sent model.Query, reserve func(int) bool) (query.Reply, error) {
 			return via.Select(ctx, t.Node, sent, reserve)
 		})
-		if err == nil || !all[i].corrected && hasSamples(&reply) { // A partial reply stays unless another source delivers.
+		if err == nil || !all[i].corrected && hasSamples(&reply) { // A partial reply stays unless another replica delivers.
 			replies[i] = reply
 		}
 		return err
@@ -130,22 +130,22 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	var ended map[string]int64
 	vacancies := map[string]period.Set{}
 	for i, reply := range replies {
-		r, t := &all[i], p.targets[i]
+		r, t := &all[i], p.nodePeriods[i]
 		r.returnedSamples = !r.fromCopy() && hasSamples(&reply)
 		counted, whole := r.report(&covered, t)
 		older = older || reply.Known
 		if whole {
-			reply.Silence.Gaps = r.sources.Gaps(t.period(), f.Resolution, reply.Silence.Gaps)
+			reply.SampleGaps.Gaps = r.replicas.Gaps(t.period(), f.Resolution, reply.SampleGaps.Gaps)
 		} else {
-			reply.Silence = query.Silence{} // The node is already missing, or did not exist yet.
+			reply.SampleGaps = query.SampleGaps{} // The node is already missing, or did not exist yet.
 		}
 		if whole || counted && hasSamples(&reply) {
 			usable = append(usable, reply)
 		}
-		if found := r.sources.Vacancies(); len(found) > 0 {
+		if found := r.replicas.Vacancies(); len(found) > 0 {
 			vacancies[t.Node] = found
 		}
-		if end := r.sources.End(); end != 0 {
+		if end := r.replicas.End(); end != 0 {
 			if ended == nil {
 				ended = map[string]int64{}
 			}
@@ -160,11 +160,11 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 
 func hasSamples(r *query.Reply) bool { return len(r.Chunks) > 0 || len(r.Steps) > 0 }
 
-// latest reads the newest values of the targets from the snapshot.
+// latest reads the newest values of the planned nodes from the snapshot.
 func latest(ctx context.Context, p plan, q query.Request) *query.Result {
 	view := p.view
-	result := &query.Result{Coverage: view.Coverage(nodesOf(p.targets)), Tag: view.Tag(), Slot: view.Slot(), Oldest: view.Oldest()}
-	if p.ruledOut > 0 && result.Tag != "" { // the coverage also depends on the placements
+	result := &query.Result{Coverage: view.Coverage(nodesOf(p.nodePeriods)), Tag: view.Tag(), Slot: view.Slot(), Oldest: view.Oldest()}
+	if p.ruledOut > 0 && result.Tag != "" { // the coverage also depends on the pod locations
 		result.Tag = fmt.Sprintf("%s-%d", result.Tag, p.ruledOut)
 	}
 	if q.Pods {

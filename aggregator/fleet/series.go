@@ -105,7 +105,7 @@ func (r *nodeQuery) delivered() *seriesReply {
 func (r *nodeQuery) newRequest(operations int) *eval.Request {
 	return &eval.Request{
 		Operations: make([]eval.Operation, 0, operations), Encoded: make([][]byte, 0, operations),
-		Ended: r.sources.End(), Vacancies: r.sources.Vacancies(),
+		Ended: r.replicas.End(), Vacancies: r.replicas.Vacancies(),
 	}
 }
 
@@ -160,7 +160,7 @@ func (r *seriesRun) toMerge(ctx context.Context) []operation {
 		if !o.sent.Summary {
 			op.kinds = []copies.Kind{copies.Series}
 		}
-		op.report = func(c *coverage.Coverage, from *nodeQuery, s query.Silence) query.Silence {
+		op.report = func(c *coverage.Coverage, from *nodeQuery, s query.SampleGaps) query.SampleGaps {
 			return r.report(i, c, from, s)
 		}
 		if o.sent.Checked {
@@ -176,7 +176,7 @@ func (r *seriesRun) toMerge(ctx context.Context) []operation {
 }
 
 // send is a [tasksFunc].
-func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(int) bool) (query.Silence, error) {
+func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(int) bool) (query.SampleGaps, error) {
 	req := from.newRequest(len(tasks))
 	indexes := make([]int, len(r.operations))
 	for _, t := range tasks {
@@ -193,11 +193,11 @@ func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks
 		return r.add(tasks[i].operation, from, records)
 	})
 	if err != nil {
-		return query.Silence{}, err
+		return query.SampleGaps{}, err
 	}
 	reply.Ended = req.Ended
 	from.series = &seriesReply{&reply, indexes}
-	return reply.Silence, nil
+	return reply.SampleGaps, nil
 }
 
 // add merges a node's records of an operation. It may modify the slice, and is safe for concurrent use.

@@ -67,15 +67,15 @@ func (f *Fleet) assumeCoverage(known topology, p *plan, o *eval.Operation, holes
 		lacksSource[a.Node] = true
 	}
 	c := p.coverage()
-	for _, t := range p.targets {
+	for _, t := range p.nodePeriods {
 		from := known.nodeQuery(t)
-		from.pieces = from.sources.Choose(from.period)
-		from.exempt = from.sources.Rest(from.period, nil).Missing
+		from.pieces = from.replicas.Choose(from.period)
+		from.exempt = from.replicas.Rest(from.period, nil).Missing
 		_, whole := from.report(&c, t)
 		gapsMatter := o.Summary || lacksSource[t.Node] // Sources may go on while the kubelet is down.
 		if whole && gapsMatter {
-			silence := query.Silence{Gaps: from.sources.Gaps(from.period, f.Resolution, gaps[t.Node])}
-			silence.Record(&c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}})
+			sampleGaps := query.SampleGaps{Gaps: from.replicas.Gaps(from.period, f.Resolution, gaps[t.Node])}
+			sampleGaps.Record(&c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}})
 		}
 	}
 	return c

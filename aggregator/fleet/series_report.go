@@ -14,19 +14,19 @@ import (
 
 // report implements [operation.report]. It adds the input of a node to the outcome of an operation. The coverage also describes the
 // nodes that the operation's conditions exclude; see [query.Grant.Routing].
-func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, silence query.Silence) query.Silence {
+func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, sampleGaps query.SampleGaps) query.SampleGaps {
 	o := r.operations[operation]
 	unsampled := reportUnsampled(c, from, &o.sent)
 	reply := from.delivered()
-	o.addHoles(from.node, silence.Gaps, reply)
+	o.addHoles(from.node, sampleGaps.Gaps, reply)
 	if reply == nil {
-		return silence
+		return sampleGaps
 	}
 	if r.logs != nil {
 		c.Unwatched = append(c.Unwatched, r.logs.unwatched(from, true, reply.Watched, reply.Outdated)...)
 	}
 	if o.sent.Summary {
-		return silence
+		return sampleGaps
 	}
 	isStored := reply.IsStored(&o.sent) // the usual case for a rule
 	if !isStored {
@@ -41,27 +41,27 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	}
 	// The series of /proc and of targets go on while the kubelet is down.
 	if isStored || o.sent.Checked && reply.Scrapes != nil || reply.Complete(&o.sent) {
-		return query.Silence{}
+		return query.SampleGaps{}
 	}
-	return silence
+	return sampleGaps
 }
 
 // reportUncollected reports the time in which a node that has delivered lacks a source. unsampled is the result of [reportUnsampled].
 func (o *seriesOperation) reportUncollected(c *coverage.Coverage, from *nodeQuery, unsampled period.Set) {
 	reply := from.series
 	// Sampled time that was not served is already reported as missing or lost.
-	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	reply.Unsynced = from.sources.Unsynced(reply.Resolution)
+	served := from.replicas.Needed(o.sent.Period()).Intersect(from.replicas.Served(from.pieces)).Subtract(from.unkept)
+	reply.Unsynced = from.replicas.Unsynced(reply.Resolution)
 	if reply.Enabled == nil {
 		reply.Enabled = map[labelled.Source]period.Set{}
 	}
 	for _, source := range o.sent.Sources {
-		reply.Enabled[source] = from.sources.Enabled(string(source))
+		reply.Enabled[source] = from.replicas.Enabled(string(source))
 	}
 	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
 	if len(unsampled) > 0 && !o.sent.Optional {
 		for _, source := range o.sent.Sources {
-			off := unsampled.Intersect(from.sources.Disabled(string(source)))
+			off := unsampled.Intersect(from.replicas.Disabled(string(source)))
 			c.Uncollected = append(c.Uncollected, reply.Off(source, from.node, off)...)
 		}
 	}
@@ -83,16 +83,16 @@ const whyUnserved = "the node had no samples, and no agent that responded has it
 // optional operation omits it: otherwise, a node that leaves without a copy could stop the autoscalers that
 // read approximated series.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
-	unsampled := from.sources.Unsampled(o.Period())
+	unsampled := from.replicas.Unsampled(o.Period())
 	if len(unsampled) == 0 {
 		return nil
 	}
-	has := from.sources.Has(copies.Series, from.agents())
+	has := from.replicas.Has(copies.Series, from.agents())
 	unserved := unsampled.Subtract(has)
 	for _, source := range o.Sources {
 		absent := unserved
 		if o.Optional {
-			absent = unserved.Subtract(from.sources.Disabled(string(source)))
+			absent = unserved.Subtract(from.replicas.Disabled(string(source)))
 		}
 		for _, p := range absent {
 			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})

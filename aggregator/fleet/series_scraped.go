@@ -45,7 +45,7 @@ func (r *seriesRun) narrowToTargets(ctx context.Context, operation int, c *cover
 		if responds := from.merged || len(c.Missing) > 0 && !isOutage(c.Missing[0].Outcome); responds {
 			outage = eval.Outage{}
 		}
-		outage.Backdate(from.sources.Recorded(period.Period{To: eval.Forever}))
+		outage.Backdate(from.replicas.Recorded(period.Period{To: eval.Forever}))
 		n.down = outage.Down
 		n.narrow(nil)
 		return r.addZeros(ctx, r.operations[operation], outage)

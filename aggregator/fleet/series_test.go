@@ -48,7 +48,7 @@ func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _
 		r.Operations[i].Scope = eval.Scope{Namespaces: []string{"shop", "vault"}, Nodes: true}
 	}
 	if node == "silent" {
-		reply.Silence = query.Silence{Why: "its kubelet is down", Newest: now - 1800, Resolution: 15 * time.Second}
+		reply.SampleGaps = query.SampleGaps{Why: "its kubelet is down", Newest: now - 1800, Resolution: 15 * time.Second}
 	}
 	reply.Report, err = (&eval.Node{Sources: &m, Resolution: 15 * time.Second, Sampled: sampled}).Run(ctx, r, func(i int, record []byte) error {
 		return each(i, [][]byte{record})

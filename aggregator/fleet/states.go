@@ -171,19 +171,19 @@ func onNodes(kind state.Kind) bool {
 }
 
 // readAgents runs the query at the agents. It uses memory for the nodes that no agent delivers.
-func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, timeout time.Duration) error {
+func (r *statesRun) readAgents(ctx context.Context, nodePeriods []statesPeriod, timeout time.Duration) error {
 	begin := r.fleet.admissionFor(ctx, periodOf(r.query.From, r.query.To-1))
-	run, err := r.fleet.admit(ctx, begin, len(targets), timeout)
+	run, err := r.fleet.admit(ctx, begin, len(nodePeriods), timeout)
 	if err != nil {
 		return err
 	}
-	all, replies := make([]nodeQuery, len(targets)), make([]agents.StatesReply, len(targets))
-	for i, t := range targets {
-		all[i] = r.known.nodeQuery(t.Target)
+	all, replies := make([]nodeQuery, len(nodePeriods)), make([]agents.StatesReply, len(nodePeriods))
+	for i, t := range nodePeriods {
+		all[i] = r.known.nodeQuery(t.NodePeriod)
 		all[i].timeless = !t.sampled
 	}
 	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
-		held, node := 0, targets[i].Node
+		held, node := 0, nodePeriods[i].Node
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()
 		replies[i], err = via.States(ctx, node, &r.query, r.tailOf(node), count, func(record []byte) error {
@@ -199,7 +199,7 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 		return err
 	}
 	release()
-	for i, t := range targets {
+	for i, t := range nodePeriods {
 		if len(all[i].pieces) == 0 && !all[i].merged {
 			log := r.recorder.NodeLog(t.Node, &r.query.Filter)
 			if err := r.runLocally(t.Node, log); err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// A statesTarget is a node whose log is read at an agent.
-type statesTarget struct {
-	Target
+// A statesPeriod is a node whose log is read at an agent.
+type statesPeriod struct {
+	NodePeriod
 	// sampled is set if the query also reads samples of the node.
 	sampled bool
 }
 
 // readMemory runs the query on the logs of the nodes for which memory suffices. It returns the other
 // nodes, and the rest of the timeout.
-func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]statesTarget, time.Duration, error) {
+func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]statesPeriod, time.Duration, error) {
 	remote, timeout, err := r.planSamples(ctx, timeout)
 	if err != nil || !r.narrowKinds() {
 		return remote, timeout, err
@@ -32,7 +32,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 	narrow := r.excludesNamespaces()
 	skipHealthy := r.query.IgnoresHealthyPods()
 	elapsed := period.Of(r.elapsed)
-	candidates := map[string]int64{} // the nodes that the placements may rule out
+	candidates := map[string]int64{} // the nodes that the pod locations may rule out
 	for _, node := range r.candidates() {
 		if err := ctx.Err(); err != nil {
 			return nil, 0, err
@@ -42,7 +42,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		}
 		log, selected := r.nodeLog(node, skipHealthy)
 		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) {
-			remote = append(remote, statesTarget{Target: Target{Node: node, From: r.query.From, To: r.query.To - 1}})
+			remote = append(remote, statesPeriod{NodePeriod: NodePeriod{Node: node, From: r.query.From, To: r.query.To - 1}})
 			if narrow && !selected {
 				candidates[node] = r.elapsed.From
 			}
@@ -56,7 +56,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		}
 	}
 	ruledOut := r.ruleOut(ctx, candidates)
-	remote = slices.DeleteFunc(remote, func(t statesTarget) bool { return ruledOut(t.Node) })
+	remote = slices.DeleteFunc(remote, func(t statesPeriod) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
 }
 
@@ -72,7 +72,7 @@ func (r *statesRun) nodeLog(node string, skipHealthy bool) (_ state.Log, selecte
 }
 
 // planSamples returns the nodes whose samples the operation needs.
-func (r *statesRun) planSamples(ctx context.Context, timeout time.Duration) ([]statesTarget, time.Duration, error) {
+func (r *statesRun) planSamples(ctx context.Context, timeout time.Duration) ([]statesPeriod, time.Duration, error) {
 	q, g := &r.query, cmp.Or(r.scope.pods, r.scope.nodes)
 	if !q.NeedsSamples() || g == nil || g.Empty() {
 		return nil, timeout, nil
@@ -84,12 +84,12 @@ func (r *statesRun) planSamples(ctx context.Context, timeout time.Duration) ([]s
 	unwatched := r.covered.Unwatched
 	r.covered = p.coverage()
 	r.covered.Unwatched = unwatched
-	targets := make([]statesTarget, len(p.targets))
-	for i, t := range p.targets {
+	nodePeriods := make([]statesPeriod, len(p.nodePeriods))
+	for i, t := range p.nodePeriods {
 		t.dated = false
-		targets[i] = statesTarget{t, true}
+		nodePeriods[i] = statesPeriod{t, true}
 	}
-	return targets, p.timeout, nil
+	return nodePeriods, p.timeout, nil
 }
 
 // narrowKinds leaves the query with the watched kinds that the logs of nodes hold. If there are none, it

@@ -26,8 +26,8 @@ func (r *statesRun) count(node string) {
 	r.covered.Nodes = append(r.covered.Nodes, node)
 }
 
-// report adds a target to the coverage. reply describes the log on which the query has run.
-func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesReply) {
+// report adds a node period to the coverage. reply describes the log on which the query has run.
+func (r *statesRun) report(t statesPeriod, from *nodeQuery, reply agents.StatesReply) {
 	start := r.start(t.Node)
 	delivered := len(from.pieces) > 0
 	if !t.sampled && (delivered || !from.merged) {
@@ -36,12 +36,12 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 	if !t.sampled {
 		from.unkept = nil
 	}
-	counted, whole := from.report(&r.covered, t.Target)
+	counted, whole := from.report(&r.covered, t.NodePeriod)
 	if whole && t.sampled {
 		asked := query.Request{AnyDelay: true}
 		asked.From, asked.To = t.From, t.To
-		reply.Silence.Gaps = from.sources.Gaps(t.period(), r.fleet.Resolution, reply.Silence.Gaps)
-		reply.Silence.Record(&r.covered, t.Node, &asked)
+		reply.SampleGaps.Gaps = from.replicas.Gaps(t.period(), r.fleet.Resolution, reply.SampleGaps.Gaps)
+		reply.SampleGaps.Record(&r.covered, t.Node, &asked)
 	}
 	stored := counted || r.hasAgent(t.Node)
 	if !stored {
@@ -53,7 +53,7 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 // unwatched returns the time that the log of a node lacks. stored is set if the node has or had an agent, and
 // outdated if that stores no logs.
 func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Absence) {
-	sampled := from.sources.Needed(r.elapsed)
+	sampled := from.replicas.Needed(r.elapsed)
 	const unrecorded = "no aggregator recorded them, or the record is lost"
 	why := unrecorded
 	switch {
@@ -66,7 +66,7 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 	}
 	// Sampled time that was not served is already reported as missing or lost. A node also has
 	// changes in time without samples.
-	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(from.node).Union(r.unobserved(from.node)).Subtract(sampled))
+	needed := sampled.Intersect(from.replicas.Served(from.pieces)).Union(r.dropped(from.node).Union(r.unobserved(from.node)).Subtract(sampled))
 	if !stored {
 		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
 	}

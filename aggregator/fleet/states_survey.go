@@ -18,7 +18,7 @@ import (
 // podSurveyMaxAge is how long a [podSurvey] is used, in seconds.
 const podSurveyMaxAge = 15 * 60
 
-// A podSurvey lists the nodes whose logs have pods of each namespace. The placements begin with the aggregator, so each team's
+// A podSurvey lists the nodes whose logs have pods of each namespace. The pod locations begin with the aggregator, so each team's
 // rule about the states of its pods would otherwise go to all nodes for the length of its window. It is immutable.
 type podSurvey struct {
 	period period.Period
@@ -40,9 +40,9 @@ const (
 func (r *statesRun) ruleOut(ctx context.Context, candidates map[string]int64) func(node string) bool {
 	known := maps.Clone(candidates)
 	ruledOut := r.fleet.ranNoPod(known, r.matches)
-	precedesPlacements := len(known) == 0 && len(candidates) > 0
+	precedesPodLocations := len(known) == 0 && len(candidates) > 0
 	m := memberOf(ctx)
-	if !precedesPlacements || m == nil || query.IsLong(period.Period{From: r.elapsed.From, To: time.Now().Unix()}) ||
+	if !precedesPodLocations || m == nil || query.IsLong(period.Period{From: r.elapsed.From, To: time.Now().Unix()}) ||
 		!slices.Equal(r.query.Kinds, []state.Kind{state.KindPod}) {
 		return ruledOut
 	}
@@ -76,7 +76,7 @@ func (s *podSurvey) advance(since map[string]int64, matches func(namespace strin
 // podSurveyFrom returns a recent survey that begins by some time, or nil.
 func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	now := time.Now().Unix()
-	if query.CallerOf(ctx) != nil || !f.hasPlacementsSince(now) { // A caller's survey might lack the namespaces of others.
+	if query.CallerOf(ctx) != nil || !f.hasPodLocationsSince(now) { // A caller's survey might lack the namespaces of others.
 		return nil
 	}
 	if kept := f.keptPodSurvey(from); kept != nil {
@@ -99,20 +99,20 @@ func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	})
 }
 
-// keptPodSurvey returns the last survey if it begins by some time and the placements continue it, or nil.
+// keptPodSurvey returns the last survey if it begins by some time and the pod locations continue it, or nil.
 func (f *Fleet) keptPodSurvey(from int64) *podSurvey {
 	last := f.lastPodSurvey.Load()
 	if last == nil || last.period.From > from {
 		return nil
 	}
-	if time.Now().Unix()-last.period.To >= podSurveyMaxAge || !f.hasPlacementsSince(last.period.To) {
+	if time.Now().Unix()-last.period.To >= podSurveyMaxAge || !f.hasPodLocationsSince(last.period.To) {
 		return nil
 	}
 	return last
 }
 
-// hasPlacementsSince reports whether the placements can rule out any node from some time on.
-func (f *Fleet) hasPlacementsSince(from int64) bool {
+// hasPodLocationsSince reports whether the pod locations can rule out any node from some time on.
+func (f *Fleet) hasPodLocationsSince(from int64) bool {
 	noNamespace := func(string) bool { return false }
 	return f.ranNoPod(map[string]int64{"": from}, noNamespace)("")
 }

@@ -123,7 +123,7 @@ func TestStatesWithinTheScope(t *testing.T) {
 	}
 }
 
-// onlyOn implements [Placements] for namespaces that have run on one node.
+// onlyOn implements [PodLocations] for namespaces that have run on one node.
 type onlyOn string
 
 func (node onlyOn) RuleOut(nodes map[string]int64, _ func(string) bool) { delete(nodes, string(node)) }
@@ -132,7 +132,7 @@ func TestStatesOfThePastAreReadAtAgents(t *testing.T) {
 	for namespace, want := range map[string]string{"": "a b c", "shop": "a b"} {
 		synctest.Test(t, func(t *testing.T) {
 			f, a := watchedFleet(t, nodes{"a", "b", "c"}, podChange("shop", "cart", "a"))
-			f.Placements = onlyOn("b")
+			f.PodLocations = onlyOn("b")
 			where, _ := model.ParseSelector(`node!="windows"`)
 			_, covered, err := namesIn(t.Context(), f.Scoped(anonymous), state.Filter{Period: lastSeconds(600), Kinds: []state.Kind{state.KindPod}, Namespace: namespace, Where: where})
 			if slices.Sort(a.asked); err != nil || strings.Join(a.asked, " ") != want || !covered.Complete() {

@@ -32,7 +32,7 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 		return coverage.Coverage{}, err
 	}
 	var mu sync.Mutex
-	covered, err := m.run(ctx, func(ctx context.Context, via Agents, from *nodeQuery, _ []task, reserve func(int) bool) (query.Silence, error) {
+	covered, err := m.run(ctx, func(ctx context.Context, via Agents, from *nodeQuery, _ []task, reserve func(int) bool) (query.SampleGaps, error) {
 		return via.Sum(ctx, from.node, q.Query, reserve, func(record []byte) error {
 			if !sel.where.Match(model.NodeLabel, from.node) {
 				return nil

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/replicas"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -93,9 +93,9 @@ func (p topology) registered(node string) *register.Node {
 	return p.inventory.Register.Node(node)
 }
 
-// sources returns the sources of a node.
-func (p topology) sources(node string) sources.Node {
-	n := sources.Of(p.inventory, node, p.inventory == nil || p.expects(node), p.kinds...)
+// replicas returns the replicas of a node.
+func (p topology) replicas(node string) replicas.Node {
+	n := replicas.Of(p.inventory, node, p.inventory == nil || p.expects(node), p.kinds...)
 	n.ReadCreation(p.created)
 	return n
 }
@@ -150,7 +150,7 @@ func (f *Fleet) indexGaps(view *snapshot.View, r *register.View) []indexGap {
 
 // beyondIndex returns nodes and those of others that may have samples of the selection. The lists of
 // their copies' namespaces decide that. Time that no list describes may hold any namespace, unless the
-// placements rule it out.
+// pod locations rule it out.
 func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s *selection) []string {
 	if len(others) == 0 {
 		return nodes
@@ -169,8 +169,8 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 		if !unlisted[o.node] {
 			continue
 		}
-		n := known.sources(o.node)
-		// No list has the namespaces of series, and the placements lack a container that outlives its Pod.
+		n := known.replicas(o.node)
+		// No list has the namespaces of series, and the pod locations lack a container that outlives its Pod.
 		if len(n.Unsampled(s.period())) > 0 {
 			nodes = append(nodes, o.node)
 		} else if !s.byNamespace() {
@@ -188,18 +188,18 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 	return append(nodes, unknown...)
 }
 
-// probes returns targets for the departed nodes that have samples of the selected namespace, but not
+// probes returns node periods for the departed nodes that have samples of the selected namespace, but not
 // in the selected period. Their holders report whether the selected pod has ever existed.
-func (p topology) probes(others []indexGap, s *selection) (targets []Target) {
+func (p topology) probes(others []indexGap, s *selection) (nodePeriods []NodePeriod) {
 	for _, o := range others {
-		if n := p.sources(o.node); n.End() != 0 && len(n.Needed(s.period())) == 0 && n.Holder(s.namespace) != "" {
-			targets = append(targets, Target{Node: o.node, From: s.from, To: s.to, probe: s.namespace})
+		if n := p.replicas(o.node); n.End() != 0 && len(n.Needed(s.period())) == 0 && n.Holder(s.namespace) != "" {
+			nodePeriods = append(nodePeriods, NodePeriod{Node: o.node, From: s.from, To: s.to, probe: s.namespace})
 			if s.pod == "" {
 				break // one copy shows that the namespace has existed
 			}
 		}
 	}
-	return targets
+	return nodePeriods
 }
 
 // lackingSamples returns the nodes whose samples of a period were not kept, or have expired before those of
@@ -225,7 +225,7 @@ func (p topology) lackingSamples(during period.Period) map[string]int64 {
 	if p.inventory != nil && slices.Contains(p.kinds, copies.Series) {
 		for _, n := range p.inventory.Register.Nodes() {
 			if len(n.Unsampled.Within(during)) > 0 {
-				node := p.sources(n.Name)
+				node := p.replicas(n.Name)
 				add(n.Name, node.Unsampled(during))
 			}
 		}
@@ -234,7 +234,7 @@ func (p topology) lackingSamples(during period.Period) map[string]int64 {
 }
 
 // addLackingSamples returns nodes and those of [topology.lackingSamples] for the selection. The pod index
-// does not cover their time, so only the placements can rule such a node out.
+// does not cover their time, so only the pod locations can rule such a node out.
 func (f *Fleet) addLackingSamples(known topology, nodes []string, s *selection) []string {
 	candidates := known.lackingSamples(s.period())
 	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {

@@ -191,7 +191,7 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
 	if !opts.Strict { // An autoscaler must not wait for the other queries of a round.
-		ctx = fleet.Gathered(ctx)
+		ctx = fleet.Coalesced(ctx)
 	}
 	if opts.Recordings == nil {
 		opts.Recordings = e.Recordings()

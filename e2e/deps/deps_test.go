@@ -80,7 +80,7 @@ func TestDirection(t *testing.T) {
 
 // layers lists the folders of the aggregator, from the lowest to the highest.
 var layers = [][]string{
-	{"expression", "hardware", "shared", "silence"},
+	{"expression", "hardware", "sharedstate", "silence"},
 	{"changelog", "copies", "direct", "scrape"},
 	{"fleet"},
 	{"kube", "promql"},

@@ -36,7 +36,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	}}
 	if c.fleet.virtual == nil {
 		work = append(work, newFeed(c.fleet, env.Recorder, !c.restarted.Swap(true)).run)
-		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
+		conn.Objects, conn.PodLocations = objects{c.fleet}, objects{c.fleet}
 		conn.Nodes, conn.Register = &c.fleet.facts, &c.fleet.register
 		allocatable := objects{c.fleet}.allocatable()
 		conn.Allocatable = func(string) model.Resources { return allocatable }

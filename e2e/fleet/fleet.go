@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
@@ -60,7 +60,7 @@ type Fleet struct {
 	// facts are the zones and ages of the nodes in the cluster.
 	facts placement.Nodes
 	// register stands in for the ConfigMap that the aggregators share.
-	register shared.Memory
+	register sharedstate.Memory
 	// resizing is held while a node is added or removed.
 	resizing sync.Mutex
 	mu       sync.Mutex

@@ -18,7 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
@@ -68,7 +68,7 @@ func (a *aggregator) kill() {
 
 // A mortalStore is the access of one process to a store.
 type mortalStore struct {
-	shared.Store
+	sharedstate.Store
 	killed *atomic.Bool
 }
 

@@ -74,7 +74,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		return app.Services{Servers: []obs.Server{handover}, Work: []func(context.Context){running.Run, watched.Run, watchNodes, discover}}, nil
 	}
 	return app.Connection{
-		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, Placements: running, Authority: readyAuthority{},
+		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
 		Register: &f.register, Services: services, Discovery: found,
 		AlertStates: mortalStore{&f.alertStates, a.killed}, Notifications: mortalStore{&f.notifications, a.killed},
 	}, nil

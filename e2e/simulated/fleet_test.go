@@ -26,7 +26,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	expectednodes "github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
@@ -50,11 +50,11 @@ type fleet struct {
 	addresses uint16 // of members so far
 	network   network
 	all       []*aggregator
-	flags     []string        // of the aggregators, from their next start on
-	listed    placement.Nodes // the Node objects, as far as placement reads them
-	register  shared.Memory   // the ConfigMap
-	budget    int64           // of the agents for copies, in bytes; 0 means the default
-	released  []string        // the nodes that join with an agent that has no capabilities
+	flags     []string           // of the aggregators, from their next start on
+	listed    placement.Nodes    // the Node objects, as far as placement reads them
+	register  sharedstate.Memory // the ConfigMap
+	budget    int64              // of the agents for copies, in bytes; 0 means the default
+	released  []string           // the nodes that join with an agent that has no capabilities
 	// retention and stopTimeout are those of the agents; 0 means the default.
 	retention, stopTimeout time.Duration
 	// scraping is nil unless agents and aggregators scrape.
@@ -64,7 +64,7 @@ type fleet struct {
 	// bandwidth, if not 0, limits each transfer between agents, in bytes per second.
 	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.
-	alertStates, notifications shared.Memory
+	alertStates, notifications sharedstate.Memory
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.

@@ -113,11 +113,11 @@ func (n *node) start() {
 	if n.lacks.Has(roster.CanHold) {
 		n.lacks |= roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped
 		secure = id.ServerConfig(identity.Aggregator)
-		handler = peer.Handler(peer.Config{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
+		handler = peer.Handler(peer.Config{Node: n.name, Resolution: n.every, Retention: retention, KubeletFailure: s.KubeletFailure, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
-			SeriesBudget: cmp.Or(n.seriesBudget, series.DefaultBudget), Sources: n.sourceNames(), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			SeriesBudget: cmp.Or(n.seriesBudget, series.DefaultBudget), Sources: n.sourceNames(), Ring: a.ring, KubeletFailure: s.KubeletFailure, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 			StopTimeout: n.fleet.stopTimeout,
 		}, silent, reg)
 		scrapes = n.newScraper(a, scraper.Env{FS: disk}, reg)

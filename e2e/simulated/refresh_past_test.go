@@ -10,7 +10,7 @@ import (
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -100,7 +100,7 @@ func TestRefreshAfterLateRestore(t *testing.T) {
 		for _, n := range c.nodes {
 			n.kill()
 		}
-		c.register = shared.Memory{}
+		c.register = sharedstate.Memory{}
 		for _, a := range c.all {
 			a.start()
 		}

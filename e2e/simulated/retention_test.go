@@ -145,7 +145,7 @@ func TestDifferentRetentionsAreReported(t *testing.T) {
 	}
 }
 
-// The pod index has forgotten the node, so only the placements show which namespaces it had.
+// The pod index has forgotten the node, so only the pod locations show which namespaces it had.
 func TestExpiredNodeCountsForItsNamespaces(t *testing.T) {
 	t.Parallel()
 	withChurn(t, 3, 1, func(c *churn) {

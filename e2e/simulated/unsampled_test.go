@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
@@ -34,7 +34,7 @@ func TestUnreachableSeriesOfAnEarlierAgentAreReported(t *testing.T) {
 		for _, a := range c.all {
 			a.kill()
 		}
-		c.register = shared.Memory{}
+		c.register = sharedstate.Memory{}
 		for _, a := range c.all {
 			a.start()
 		}
@@ -140,7 +140,7 @@ func TestTimeBeforeANewAgentIsNotReported(t *testing.T) {
 	})
 }
 
-// The container runs without a Pod and without samples, so neither the placements nor a copy lists its namespace.
+// The container runs without a Pod and without samples, so neither the pod locations nor a copy lists its namespace.
 func TestNamespaceFindsSeriesOfADepartedNodeWithoutSamples(t *testing.T) {
 	t.Parallel()
 	withSources(t, "", func(c *churn) {

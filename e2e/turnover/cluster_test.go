@@ -19,7 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
@@ -49,7 +49,7 @@ type cluster struct {
 	t         *testing.T
 	random    *rand.Rand
 	id        *identity.Source
-	store     shared.Memory
+	store     sharedstate.Memory
 	listed    placement.Nodes
 	changes   broadcast.Signal
 	inventory *inventory.Inventory

@@ -112,7 +112,7 @@ func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, 
 		return out.Group(record)
 	})
 	if q.NeedsSamples() {
-		s.reportSilence(ctx, out, model.Query{From: q.From, To: q.To - 1})
+		s.reportSampleGaps(ctx, out, model.Query{From: q.From, To: q.To - 1})
 	}
 	return err
 }

@@ -64,7 +64,7 @@ type server struct {
 	ring                Ring
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
-	digests             eval.Digests
+	rollups             eval.Rollups
 	short, medium, long queue
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds
@@ -76,8 +76,8 @@ type Config struct {
 	Node string
 	// Resolution is the sampling interval. Retention is how long samples are kept.
 	Resolution, Retention time.Duration
-	// Silence reports kubelet failures. It may be nil.
-	Silence Silence
+	// KubeletFailure reports kubelet failures. It may be nil.
+	KubeletFailure KubeletFailure
 	// ReportGaps reports past periods without samples. The first query then reads the node's
 	// own samples of the whole ring.
 	ReportGaps bool
@@ -237,7 +237,7 @@ func (p *server) source(ctx context.Context, node string) *source {
 	if node != p.cfg.Node {
 		return p.copySource(ctx, node)
 	}
-	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, silence: p.cfg.Silence}
+	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, kubeletFailure: p.cfg.KubeletFailure}
 	if p.cfg.Periods != nil {
 		s.periods, s.hasPeriods = p.cfg.Periods(), true
 	}

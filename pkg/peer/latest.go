@@ -51,7 +51,7 @@ func (p *server) latest(ctx context.Context, s *source, out *wire.Writer, q wire
 		}
 	}
 	if slot < q.To {
-		out.Silent(p.cfg.Silence.Until(q.To))
+		out.Silent(p.cfg.KubeletFailure.Until(q.To))
 	}
 	b := chunk.Builder{Without: model.Extended}
 	var coded []byte

@@ -61,7 +61,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req *eval.Request) error {
 	progress := func() error { return s.progress(ctx, out) }
 	n := eval.Node{
-		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node, Digests: &p.digests,
+		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node, Rollups: &p.rollups,
 		Progress: func() { _ = progress() }, // Run checks ctx.
 		Summary: &query.Stored{
 			Node: s.node, Progress: progress,
@@ -85,7 +85,7 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 		return err
 	}
 	read := req.Period(s.resolution)
-	s.reportSilence(ctx, out, model.Query{From: read.From, To: read.To - 1})
+	s.reportSampleGaps(ctx, out, model.Query{From: read.From, To: read.To - 1})
 	return nil
 }
 

@@ -16,17 +16,17 @@ import (
 
 // A source runs the operations of one request on the history of one node.
 type source struct {
-	node       string
-	history    History // nil if the agent has no copy of the node
-	resolution time.Duration
-	periods    period.Set
-	hasPeriods bool
-	silence    Silence
-	gaps       *gaps                   // nil if gaps are not reported
-	expired    int64                   // gaps that ended before this time are dropped; Unix seconds
-	now        int64                   // the node's time in Unix seconds, or a later one if that is unknown
-	queue      *queue                  // nil if the operation need not wait for its turn
-	stop       context.CancelCauseFunc // ends the context of the running operation
+	node           string
+	history        History // nil if the agent has no copy of the node
+	resolution     time.Duration
+	periods        period.Set
+	hasPeriods     bool
+	kubeletFailure KubeletFailure
+	gaps           *gaps                   // nil if gaps are not reported
+	expired        int64                   // gaps that ended before this time are dropped; Unix seconds
+	now            int64                   // the node's time in Unix seconds, or a later one if that is unknown
+	queue          *queue                  // nil if the operation need not wait for its turn
+	stop           context.CancelCauseFunc // ends the context of the running operation
 }
 
 // listed returns the periods for the response's header.
@@ -81,9 +81,9 @@ func (s *source) progress(ctx context.Context, out *wire.Writer) error {
 	return context.Cause(ctx)
 }
 
-// reportSilence records which slots of q have no samples.
-func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Query) {
-	out.Silent(s.silence.Until(q.To))
+// reportSampleGaps records which slots of q have no samples.
+func (s *source) reportSampleGaps(ctx context.Context, out *wire.Writer, q model.Query) {
+	out.Silent(s.kubeletFailure.Until(q.To))
 	if s.gaps != nil {
 		read := func(own model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, own) }
 		s.gaps.update(read, s.periods, s.expired, q.To, s.now)
@@ -99,7 +99,7 @@ func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (k
 	if errors.Is(failed, wire.ErrBroken) {
 		return known, failed
 	}
-	s.reportSilence(ctx, out, q)
+	s.reportSampleGaps(ctx, out, q)
 	if !known && q.Namespace != "" && failed == nil {
 		return s.history.HasSamples(q.Namespace, q.Pod)
 	}
@@ -131,6 +131,6 @@ func (s *source) writeChunks(ctx context.Context, out *wire.Writer, q model.Quer
 func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	var gone error
 	known, failed = sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
-	s.reportSilence(ctx, out, q)
+	s.reportSampleGaps(ctx, out, q)
 	return known, cmp.Or(gone, failed)
 }

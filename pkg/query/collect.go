@@ -23,8 +23,8 @@ type Reply struct {
 	// Known reports, if there are no chunks or steps, whether the node has older samples that
 	// match the request.
 	Known bool
-	// Silence is set if the node lacks samples of some requested slots.
-	Silence Silence
+	// SampleGaps is set if the node lacks samples of some requested slots.
+	SampleGaps SampleGaps
 	// Timeline is set by [Request.Fetch].
 	Timeline Timeline
 }
@@ -35,7 +35,7 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 	// Sorting makes every process resolve conflicts between nodes in the same way.
 	slices.SortStableFunc(replies, func(x, y Reply) int { return cmp.Compare(x.Node, y.Node) })
 	a := &Result{Coverage: c, timelines: map[string]Timeline{}}
-	a.recordSilences(q, replies)
+	a.recordSampleGaps(q, replies)
 	capacity := 0
 	for i := range replies {
 		capacity += max(1, len(replies[i].Chunks)+len(replies[i].Steps))

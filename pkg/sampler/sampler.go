@@ -70,21 +70,21 @@ type Sampler struct {
 	tried    bool
 	turn     chan struct{} // a lock, held while Run samples or Between changes the ring
 
-	mu        sync.Mutex
-	status    Status
-	silence   silence
-	latencies [fullEvery]time.Duration // of the last responses, one of which is in the full form
+	mu         sync.Mutex
+	status     Status
+	lastResult lastResult
+	latencies  [fullEvery]time.Duration // of the last responses, one of which is in the full form
 }
 
 // New returns a sampler that resumes after the ring's last slot. If reg is nil, it exports no metrics.
 func New(cfg Config, k Kubelet, r Ring, log *slog.Logger, reg prometheus.Registerer) *Sampler {
 	s := &Sampler{
 		cfg: cfg, kubelet: k, ring: r, log: log,
-		metrics: newMetrics(reg),
-		change:  obs.NewTransitionLog(log, "kubelet"),
-		turn:    make(chan struct{}, 1),
-		cleaner: newCleaner(cfg),
-		silence: silence{err: errNotYet},
+		metrics:    newMetrics(reg),
+		change:     obs.NewTransitionLog(log, "kubelet"),
+		turn:       make(chan struct{}, 1),
+		cleaner:    newCleaner(cfg),
+		lastResult: lastResult{err: errNotYet},
 	}
 	s.resume()
 	return s
@@ -100,7 +100,7 @@ func (s *Sampler) resume() {
 	// A slot stored at another resolution counts as the current slot that contains it.
 	s.lastSlot, s.tried = model.SlotOf(time.Unix(slot, 0), s.cfg.Resolution), true
 	s.mu.Lock()
-	s.silence = silence{newest: slot}
+	s.lastResult = lastResult{newest: slot}
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), recallTimeout)
 	defer cancel()

@@ -181,8 +181,8 @@ func TestPhaseIsLate(t *testing.T) {
 	}
 }
 
-// TestSilence: why samples are missing is told of slots that should have some.
-func TestSilence(t *testing.T) {
+// TestKubeletFailure: why samples are missing is told of slots that should have some.
+func TestKubeletFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := good
 		k := &fakeKubelet{answer: func(f kubelet.Form) ([]model.PodSamples, error) { return answer(f) }}
@@ -190,7 +190,7 @@ func TestSilence(t *testing.T) {
 		begin := time.Now().Unix()
 		expect := func(when string, to, newest int64, silent bool) {
 			t.Helper()
-			if got, why := s.Silence(begin + to); got != newest || (why != nil) != silent {
+			if got, why := s.KubeletFailure(begin + to); got != newest || (why != nil) != silent {
 				t.Errorf("%s, up to second %d: newest %d, %v", when, to, got, why)
 			}
 		}

@@ -42,7 +42,7 @@ func (s *Sampler) Ready() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.silence.err
+	return s.lastResult.err
 }
 
 // recordStatus stores the response for Status and logs a change of state.

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 )
 
@@ -64,7 +64,7 @@ type report struct {
 	problems     []string
 }
 
-func newDirect(cfg alert.Config, store shared.Store, silences *silence.Index, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) *direct {
+func newDirect(cfg alert.Config, store sharedstate.Store, silences *silence.Index, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) *direct {
 	d := &direct{
 		cfg: cfg, silences: silences, dial: dial, outcomes: outcomes, log: log, id: rand.Text()[:12], inbox: make(inbox, 1),
 		shared: sharedLedger{store: store, log: log}, sending: map[string]bool{}, results: make(chan result), retries: map[string]retries{},

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 )
 
@@ -28,7 +28,7 @@ const (
 type cluster struct {
 	t *testing.T
 	mock
-	store    shared.Memory
+	store    sharedstate.Memory
 	file     string
 	silences *silence.Index
 	replicas [2]*replica
@@ -46,7 +46,7 @@ func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, 
 // A replica is an aggregator, and its connection to the store.
 type replica struct {
 	*direct
-	store *shared.Memory
+	store *sharedstate.Memory
 	cut   atomic.Bool
 	stop  func()
 }
@@ -295,7 +295,7 @@ func TestDirect(t *testing.T) {
 		},
 		"a damaged store": func(c *cluster) {
 			_, version, _ := c.store.Load(c.t.Context())
-			if err := c.store.Save(c.t.Context(), shared.Compress([]byte(`{"groups":{"x":null}}`)), version); err != nil {
+			if err := c.store.Save(c.t.Context(), sharedstate.Compress([]byte(`{"groups":{"x":null}}`)), version); err != nil {
 				c.t.Fatal(err)
 			}
 			c.evaluate(3, firing("shop", "a"))
@@ -360,7 +360,7 @@ func TestLedgerLimits(t *testing.T) {
 	if dropped := l.trim(receivers, time.Now()); dropped != 1 {
 		t.Errorf("dropped %d messages, want 1", dropped)
 	}
-	if size := len(shared.Compress(l.marshal())); size > 512<<10 {
+	if size := len(sharedstate.Compress(l.marshal())); size > 512<<10 {
 		t.Errorf("the ledger has %d bytes", size)
 	}
 	if dropped := l.trim(receivers, time.Now().Add(maxAge+time.Minute)); dropped != maxMessages {

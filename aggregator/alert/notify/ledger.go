@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // The limits keep a ledger within the 1 MiB of a ConfigMap.
@@ -162,7 +162,7 @@ func decodeLedger(content []byte) (*ledger, error) {
 	if len(content) == 0 {
 		return l, nil
 	}
-	if err := shared.Decode(content, maxLedgerBytes, l); err != nil {
+	if err := sharedstate.Decode(content, maxLedgerBytes, l); err != nil {
 		return nil, fmt.Errorf("decode the ledger: %w", err)
 	}
 	valid := l.Groups != nil && l.Receivers != nil && !slices.Contains(l.Outbox, nil) && !slices.Contains(slices.Collect(maps.Values(l.Receivers)), nil)

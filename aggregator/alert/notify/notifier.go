@@ -23,7 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -44,7 +44,7 @@ type Notifier struct {
 
 // New returns a Notifier for the destinations in cfg. The aggregators of a cluster share store. If
 // it is nil, this aggregator sends all direct messages. silences may be nil.
-func New(cfg alert.Config, store shared.Store, silences *silence.Index, log *slog.Logger, reg prometheus.Registerer) (*Notifier, error) {
+func New(cfg alert.Config, store sharedstate.Store, silences *silence.Index, log *slog.Logger, reg prometheus.Registerer) (*Notifier, error) {
 	outcomes := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_notifications_total",
 		Help: "Notifications by the kind of receiver and the outcome: sent, failed, or dropped without another attempt.",

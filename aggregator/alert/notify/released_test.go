@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
@@ -56,7 +56,7 @@ func testReleasedLedger(t *testing.T, v released.Version) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m := released.MissingInGzip(t, content, shared.Compress(l.marshal())); m != "" {
+	if m := released.MissingInGzip(t, content, sharedstate.Compress(l.marshal())); m != "" {
 		t.Errorf("the ledger is written differently: %s", m)
 	}
 }

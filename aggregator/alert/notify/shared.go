@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // A sharedLedger keeps a ledger in a store, and in memory while the store fails.
 type sharedLedger struct {
-	store shared.Store // may be nil
+	store sharedstate.Store // may be nil
 	log   *slog.Logger
 
 	// content is the ledger after the last update.
@@ -55,14 +55,14 @@ func (s *sharedLedger) update(ctx context.Context, change func(*ledger)) *ledger
 		case err == nil:
 			s.err = nil
 			return l
-		case errors.Is(err, shared.ErrConflict):
+		case errors.Is(err, sharedstate.ErrConflict):
 			return nil
 		case s.err == nil:
 			s.failingSince = time.Now()
 			s.log.Warn("cannot share the state of notifications; messages may be late or repeated", "error", err)
 		}
 		s.err = err
-		if !errors.Is(err, shared.ErrNoStore) && time.Since(s.failingSince) < aloneAfter {
+		if !errors.Is(err, sharedstate.ErrNoStore) && time.Since(s.failingSince) < aloneAfter {
 			return nil
 		}
 	}
@@ -93,11 +93,11 @@ func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*
 		if err == nil {
 			s.content, s.stored = content, content
 		}
-		if !errors.Is(err, shared.ErrConflict) {
+		if !errors.Is(err, sharedstate.ErrConflict) {
 			return l, err
 		}
 	}
-	return nil, shared.ErrConflict
+	return nil, sharedstate.ErrConflict
 }
 
 // apply returns the changed ledger and its encoding, which is content if nothing changed.
@@ -109,7 +109,7 @@ func (s *sharedLedger) apply(content []byte, change func(*ledger)) (*ledger, []b
 	text := s.last.ledger.marshal()
 	if !bytes.Equal(text, s.last.text) {
 		s.last.text = text
-		s.last.content = shared.Compress(text)
+		s.last.content = sharedstate.Compress(text)
 	}
 	return s.last.ledger, s.last.content
 }

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 func TestLedgerIsDecodedOnlyIfTheStoreDiffers(t *testing.T) {
-	r := &replica{store: &shared.Memory{}}
+	r := &replica{store: &sharedstate.Memory{}}
 	ours := sharedLedger{store: r, log: discard()}
 	theirs := sharedLedger{store: r, log: discard()}
 	count := func(l *ledger) { l.delivery("a").Count++ }

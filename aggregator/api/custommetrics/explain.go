@@ -42,11 +42,11 @@ func (r *request) explain(ctx context.Context, found *reading) error {
 			causes = append(causes, r.describeUnscraped(r.selected[0]))
 		}
 	}
-	if len(r.knownMeanings()) == 0 {
+	if len(r.candidates()) == 0 {
 		causes = append(causes, r.describeUnknown())
 	}
 	if len(causes) == 0 {
-		causes = append(causes, r.describeUnmatched(found.meaning))
+		causes = append(causes, r.describeUnmatched(found.candidate))
 	}
 	return query.Errorf(query.NotFound, "%s", strings.Join(causes, "; "))
 }
@@ -92,7 +92,7 @@ func (r *request) describeUnknown() string {
 }
 
 // describeUnmatched describes a metric that exists, but not with the requested labels.
-func (r *request) describeUnmatched(m meaning) string {
+func (r *request) describeUnmatched(m candidate) string {
 	ms := r.matchersFor(m).Without(model.NameLabel)
 	if r.selected != nil { // One pod is enough of an example.
 		ms = r.series.With(oneOf(model.NamespaceLabel, r.namespace), oneOf(r.label, r.selected[0].Name))

@@ -31,7 +31,7 @@ func (found *reading) gapOf(pod *pods.Pod) *gap {
 }
 
 // gapsIn returns what would fail a strict query. For the rate of a pod, which can be omitted alone, any lost sample counts.
-func (r *request) gapsIn(result *promql.Result, of meaning) (all []gap) {
+func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
 	c := &result.Coverage
 	needsAll := of.isRate && r.selected != nil
 	for _, a := range c.Uncollected {

@@ -15,9 +15,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// A target describes the recent scrapes of one.
+// A target holds the outcome of the recent scrapes of one target.
 type target struct {
-	routing.Source
+	routing.Workload
 	pod string
 	// isUp is the result of the last scrape. wasUp is set if any has succeeded within [Config.Window].
 	isUp, wasUp bool
@@ -27,8 +27,8 @@ type target struct {
 	// age is the time since the target first responded, if that is short. scrapes counts those since then.
 	age     time.Duration
 	scrapes int
-	// hasElder is set if any target of its source was scraped before the window, and has responded in it.
-	hasElder bool
+	// hasOlderTarget is set if any target of its workload was scraped before the window, and has responded in it.
+	hasOlderTarget bool
 }
 
 // readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
@@ -41,18 +41,18 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	}
 	defer result.Close()
 	ago := func(d time.Duration) int64 { return r.time.Add(-d).UnixMilli() }
-	hasElder := map[routing.Source]bool{}
+	hasOlderTarget := map[routing.Workload]bool{}
 	for _, series := range result.Value.(engine.Matrix) {
 		ups := scrapes(series.Floats).withoutStart(ago(length))
-		source := routing.SourceOf(series.Metric)
+		workload := routing.WorkloadOf(series.Metric)
 		if ups[0].T <= ago(window) && slices.ContainsFunc(ups.after(ago(window)), hasSucceeded) {
-			hasElder[source] = true
+			hasOlderTarget[workload] = true
 		}
 		last := ups[len(ups)-1]
 		if hasEnded := len(ups) > 1 && last.T+ups.interval() < ago(targets.MaxTimeout); hasEnded {
 			continue
 		}
-		t := target{Source: source, pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
+		t := target{Workload: workload, pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
 		t.age = r.time.Sub(time.UnixMilli(ups[0].T))
 		t.scrapes = len(ups)
 		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
@@ -62,7 +62,7 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 		all = append(all, t)
 	}
 	for i := range all {
-		all[i].hasElder = hasElder[all[i].Source]
+		all[i].hasOlderTarget = hasOlderTarget[all[i].Workload]
 	}
 	return withoutSpares(all), nil
 }
@@ -95,14 +95,14 @@ func (all scrapes) withoutStart(since int64) scrapes {
 // as with an annotation that names none, or belongs to a sidecar.
 func withoutSpares(all []target) []target {
 	type podJob struct {
-		routing.Source
+		routing.Workload
 		pod string
 	}
 	responds := map[podJob]bool{}
 	for _, t := range all {
 		if t.isUp && t.pod != "" {
-			responds[podJob{t.Source, t.pod}] = true
+			responds[podJob{t.Workload, t.pod}] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(t target) bool { return !t.isUp && !t.wasUp && responds[podJob{t.Source, t.pod}] })
+	return slices.DeleteFunc(all, func(t target) bool { return !t.isUp && !t.wasUp && responds[podJob{t.Workload, t.pod}] })
 }

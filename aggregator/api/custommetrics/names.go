@@ -14,34 +14,34 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// A meaning is a metric of PromQL that a name in the API may stand for.
-type meaning struct {
+// A candidate is a metric of PromQL that a name in the API may stand for.
+type candidate struct {
 	metric string
 	isRate bool
 }
 
 const containerPrefix = "container_"
 
-// ownMetrics returns those that need neither a target nor a user's rule.
+// ownMetrics returns the metrics that need neither a target nor a user's rule.
 var ownMetrics = sync.OnceValue(catalog.Metadata)
 
-// meaningsOf returns those of a name, in order of precedence. As with prometheus-adapter, a counter hides a gauge.
-func meaningsOf(name string) []meaning {
+// candidatesOf returns the metrics that a name may stand for, in order of precedence. As with prometheus-adapter, a counter hides a gauge.
+func candidatesOf(name string) []candidate {
 	all := countersOf(name)
 	if !strings.HasSuffix(name, "_total") {
-		all = append(all, meaning{metric: name})
+		all = append(all, candidate{metric: name})
 	}
 	if stem, ok := strings.CutSuffix(name, "_per_second"); ok {
 		all = append(all, countersOf(stem)...)
 		if hasAnySuffix(stem, "_total", "_count", "_sum") {
-			all = append(all, meaning{stem, true})
+			all = append(all, candidate{stem, true})
 		}
 	}
 	return all
 }
 
-func countersOf(stem string) []meaning {
-	return []meaning{{stem + "_seconds_total", true}, {stem + "_total", true}}
+func countersOf(stem string) []candidate {
+	return []candidate{{stem + "_seconds_total", true}, {stem + "_total", true}}
 }
 
 // nameOf returns the name of a metric in the API.
@@ -61,7 +61,7 @@ func isOfContainers(metric string) bool {
 }
 
 // matchers selects the series of the metric that add up. A pod's own cgroup repeats the sum of its containers.
-func (m meaning) matchers() model.Matchers {
+func (m candidate) matchers() model.Matchers {
 	ms := model.Matchers{oneOf(model.NameLabel, m.metric)}
 	if isOfContainers(m.metric) && !strings.HasPrefix(m.metric, "container_network_") {
 		ms = append(ms, noneOf(model.ContainerLabel, ""))
@@ -69,16 +69,16 @@ func (m meaning) matchers() model.Matchers {
 	return ms
 }
 
-// knownMeanings returns those of the request's metric that are known to exist.
-func (r *request) knownMeanings() []meaning {
-	all := slices.Concat(meaningsOf(r.metric.Name), meaningsOf(containerPrefix+r.metric.Name))
-	return slices.DeleteFunc(all, func(m meaning) bool {
+// candidates returns the metrics that the requested name may stand for, and that are known to exist.
+func (r *request) candidates() []candidate {
+	all := slices.Concat(candidatesOf(r.metric.Name), candidatesOf(containerPrefix+r.metric.Name))
+	return slices.DeleteFunc(all, func(m candidate) bool {
 		_, isOwn := ownMetrics()[m.metric]
 		return !isOwn && !r.isRecorded(m) && !r.Evaluator.Scraped().Has(r.namespace, m.metric)
 	})
 }
 
-func (r *request) isRecorded(m meaning) bool { return len(r.rules.Matching(m.matchers())) > 0 }
+func (r *request) isRecorded(m candidate) bool { return len(r.rules.Matching(m.matchers())) > 0 }
 
 // namesIn returns the sorted names in the API of the metrics of containers, of some rules, and of some namespaces' targets.
 func namesIn(rules *recording.Set, scraped promql.Scraped, visible func(namespace string) bool) (names []string) {

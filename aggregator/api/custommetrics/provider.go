@@ -39,7 +39,7 @@ type Config struct {
 	// Evaluator must have scraped series, and may read all namespaces.
 	Evaluator *promql.Evaluator
 	Router    *routing.Router
-	Targets   fleet.Targets
+	Targets   fleet.TargetHistory
 	Pods      Pods
 }
 

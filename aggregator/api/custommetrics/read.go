@@ -23,50 +23,53 @@ import (
 // maxValue is the largest value whose thousandths an autoscaler can hold.
 const maxValue = 9e15
 
-// A reading has the sums of one meaning of the metric.
+// A reading has the sums of one candidate.
 type reading struct {
-	meaning
+	candidate
 	// sums is indexed by the name of the object.
 	sums map[string]float64
 	gaps []gap
 	// window is the time whose samples count. It is 0 for a gauge.
 	window time.Duration
-	// sources supply the series. With hasOwnSources, they are the targets of the objects themselves.
-	sources       sourceSet
-	hasOwnSources bool
+	// workloads supply the series. With hasOwnWorkloads, their targets belong to the objects themselves.
+	workloads       workloadSet
+	hasOwnWorkloads bool
 	// isLocal is set if the series of each pod come from its own targets, or from its node.
 	isLocal bool
 }
 
-// read returns the reading of the first meaning that the objects have or lack, or else that of the first.
+// read returns the reading of the first candidate that the objects have or lack, or else the reading of the first candidate.
 func (r *request) read(ctx context.Context) (first *reading, _ error) {
-	meanings := r.knownMeanings()
-	areKnown := len(meanings) > 0
+	candidates := r.candidates()
+	areKnown := len(candidates) > 0
 	if !areKnown { // The catalog lags behind the targets, and may be full.
-		meanings = meaningsOf(r.metric.Name)
+		candidates = candidatesOf(r.metric.Name)
 	}
-	for _, m := range meanings {
+	for _, m := range candidates {
 		found, err := r.sum(ctx, m)
 		if err != nil {
 			return nil, err
 		}
-		if err := r.findSources(ctx, found); err != nil {
+		if err := r.findWorkloads(ctx, found); err != nil {
 			return nil, err
 		}
-		if len(found.sums) > 0 || areKnown && found.hasOwnSources || r.firstGap(found) != nil {
-			return found, r.checkSources(ctx, found)
+		hasTargets := areKnown && found.hasOwnWorkloads
+		hasGap := r.firstGap(found) != nil
+		exists := len(found.sums) > 0 || hasTargets || hasGap
+		if exists {
+			return found, r.checkWorkloads(ctx, found)
 		}
 		first = cmp.Or(first, found)
 	}
-	return first, r.checkSources(ctx, first)
+	return first, r.checkWorkloads(ctx, first)
 }
 
-// matchersFor returns those of all series that are summed.
-func (r *request) matchersFor(m meaning) model.Matchers {
+// matchersFor returns the matchers of all series that are summed.
+func (r *request) matchersFor(m candidate) model.Matchers {
 	return slices.Concat(m.matchers(), r.objects, r.series)
 }
 
-func (r *request) sum(ctx context.Context, m meaning) (*reading, error) {
+func (r *request) sum(ctx context.Context, m candidate) (*reading, error) {
 	operand := selectorOf(r.matchersFor(m))
 	if m.isRate {
 		operand = fmt.Sprintf("rate(%s[%v])", operand, prommodel.Duration(r.Window))
@@ -76,7 +79,7 @@ func (r *request) sum(ctx context.Context, m meaning) (*reading, error) {
 		return nil, err
 	}
 	defer result.Close()
-	found := &reading{meaning: m, sums: map[string]float64{}, gaps: r.gapsIn(result, m)}
+	found := &reading{candidate: m, sums: map[string]float64{}, gaps: r.gapsIn(result, m)}
 	for _, sample := range result.Value.(engine.Vector) {
 		found.sums[sample.Metric.Get(r.label)] = sample.F
 	}

@@ -15,9 +15,9 @@ import (
 // last two scrapes. A recording rule cannot be corrected.
 func (r *request) correctYoung(ctx context.Context, found *reading, young []target) error {
 	if !found.isLocal { // In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
-		young = slices.DeleteFunc(young, func(t target) bool { return t.hasElder })
+		young = slices.DeleteFunc(young, func(t target) bool { return t.hasOlderTarget })
 	}
-	isRecorded := r.isRecorded(found.meaning)
+	isRecorded := r.isRecorded(found.candidate)
 	for _, t := range young {
 		switch {
 		case isRecorded && t.age < found.window*3/4:
@@ -29,14 +29,14 @@ func (r *request) correctYoung(ctx context.Context, found *reading, young []targ
 	if isRecorded || len(young) == 0 {
 		return nil
 	}
-	series := selectorOf(r.matchersFor(found.meaning))
+	series := selectorOf(r.matchersFor(found.candidate))
 	text := fmt.Sprintf("sum by (%q) (irate(%s[%v]) and %[2]s)", r.label, series, prommodel.Duration(r.Window))
 	result, err := r.evaluate(query.Within(ctx, r.namespace), text)
 	if err != nil {
 		return err
 	}
 	defer result.Close()
-	found.gaps = append(found.gaps, r.gapsIn(result, found.meaning)...)
+	found.gaps = append(found.gaps, r.gapsIn(result, found.candidate)...)
 	for _, sample := range result.Value.(engine.Vector) {
 		name := sample.Metric.Get(r.label)
 		if !found.isLocal || slices.ContainsFunc(young, func(t target) bool { return t.pod == name }) {

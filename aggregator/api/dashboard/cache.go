@@ -194,15 +194,15 @@ func (c *cache) start(v *window, f *fetch) {
 	})
 }
 
-// run queries the targets of a fetch, and stores their responses in v.
+// run queries the node periods of a fetch, and stores their responses in v.
 func (c *cache) run(v *window, f *fetch) {
-	err := c.fleet.Select(c.life, f.targets, fleet.Stream{
+	err := c.fleet.Select(c.life, f.nodePeriods, fleet.Stream{
 		Query: model.Query{Pods: v.namespace != "", Namespace: v.namespace, NoOwn: v.namespace != "", Metrics: model.MetricsOf(columns...)},
 		Page:  fetchPage, Resolution: c.cfg.Resolution, Timeout: fetchTimeout,
 		Deliver: func(i int, p fleet.Page) bool { return v.arrived(f, i, p) },
 	})
 	if err != nil {
-		for i := range f.targets {
+		for i := range f.nodePeriods {
 			v.arrived(f, i, fleet.Page{Err: fmt.Errorf("history not requested: %w", err)})
 		}
 	}

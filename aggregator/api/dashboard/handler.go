@@ -121,11 +121,11 @@ func (h *Handler) load(ctx context.Context, v *window, q *request) (edge int64) 
 		view := h.snapshot.Ready(soon)
 		cancel()
 		from := view.Slot() - h.cache.shown()*h.cache.resolution()
-		targets, err := h.cache.fleet.Plan(ctx, view, q.namespace, q.names, from, view.Slot())
+		nodePeriods, err := h.cache.fleet.Plan(ctx, view, q.namespace, q.names, from, view.Slot())
 		if err != nil { // The namespace is not served, and the Dashboard accepts no errors.
 			q.names = nil
 		}
-		b := v.load(limited, view, targets)
+		b := v.load(limited, view, nodePeriods)
 		edge = b.edge
 		if !b.late || wait == longest || limited.Err() != nil {
 			h.metrics.count(b.whole)

@@ -53,8 +53,8 @@ const waitFor = 3
 
 // A fetch is a query to some nodes for their history.
 type fetch struct {
-	targets []fleet.Target
-	done    chan struct{}
+	nodePeriods []fleet.NodePeriod
+	done        chan struct{}
 }
 
 // A participant is a node of a request, with its state in the view and in the window.
@@ -72,13 +72,13 @@ type loaded struct {
 	late, whole bool
 }
 
-// load brings the window up to the view's slot for the targets. The last slot to serve is
+// load brings the window up to the view's slot for the node periods. The last slot to serve is
 // the view's, or an earlier one if a healthy node has not delivered it yet. load does not
 // wait for failed nodes, or after ctx ends. A slot that was served is not withdrawn when a
 // failed node recovers without it.
-func (w *window) load(ctx context.Context, view *snapshot.View, targets []fleet.Target) loaded {
-	nodes, next, fetches := w.update(view, targets)
-	if len(next.targets) > 0 {
+func (w *window) load(ctx context.Context, view *snapshot.View, nodePeriods []fleet.NodePeriod) loaded {
+	nodes, next, fetches := w.update(view, nodePeriods)
+	if len(next.nodePeriods) > 0 {
 		w.cache.start(w, next)
 		fetches = append(fetches, next)
 	}
@@ -127,18 +127,18 @@ func (w *window) edge(newest int64, nodes []participant) loaded {
 	return b
 }
 
-// update appends the view's newest values to each target's cached data, if they follow it
-// directly. next is the fetch for the remaining data, and may have no targets. fetches are
-// the running fetches that the targets wait for.
-func (w *window) update(view *snapshot.View, targets []fleet.Target) (nodes []participant, next *fetch, fetches []*fetch) {
+// update appends the view's newest values to each node's cached data, if they follow it
+// directly. next is the fetch for the remaining data, and may have no node periods. fetches are
+// the running fetches that the nodes wait for.
+func (w *window) update(view *snapshot.View, nodePeriods []fleet.NodePeriod) (nodes []participant, next *fetch, fetches []*fetch) {
 	resolution := w.cache.resolution()
 	oldest := w.cache.oldest(view.Slot())
 	now := time.Now()
-	nodes = make([]participant, 0, len(targets))
+	nodes = make([]participant, 0, len(nodePeriods))
 	next = &fetch{done: make(chan struct{})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, t := range targets {
+	for _, t := range nodePeriods {
 		s := w.source(t.Node)
 		n, expected := view.On(t.Node)
 		newest, answered := t.Copied, false // a node that has failed or departed is read from a copy
@@ -159,7 +159,7 @@ func (w *window) update(view *snapshot.View, targets []fleet.Target) (nodes []pa
 		default:
 			s.fetch = next
 			t.From, t.To = max(oldest, s.last+resolution), newest
-			next.targets = append(next.targets, t)
+			next.nodePeriods = append(next.nodePeriods, t)
 		}
 	}
 	return nodes, next, fetches
@@ -175,11 +175,11 @@ func (w *window) source(node string) *source {
 	return s
 }
 
-// arrived stores a page of target i, or its error. It reports whether to continue.
+// arrived stores a page of node period i, or its error. It reports whether to continue.
 func (w *window) arrived(f *fetch, i int, p fleet.Page) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := w.sources[f.targets[i].Node]
+	s := w.sources[f.nodePeriods[i].Node]
 	if w.dropped || s == nil || s.fetch != f {
 		return false
 	}
@@ -190,7 +190,7 @@ func (w *window) arrived(f *fetch, i int, p fleet.Page) bool {
 	if err != nil {
 		s.failed, s.why = time.Now(), err
 	}
-	if err != nil || p.To == f.targets[i].To {
+	if err != nil || p.To == f.nodePeriods[i].To {
 		s.fetch = nil
 	}
 	return err == nil

@@ -83,7 +83,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 				cfg.Targets = conn.connectScraping(&result)
 			}
 			conn.pods = pods.New(cfg, watches, env.Log, env.Registry)
-			result.Placements = conn.pods
+			result.PodLocations = conn.pods
 		} else {
 			env.Recorder.SetStatus(state.KindPod, changelog.Status{Unwatched: c.notRecording()})
 		}

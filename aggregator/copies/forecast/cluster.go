@@ -6,7 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -111,7 +111,7 @@ func (c *cluster) copiesCount() fill {
 
 // register returns the fill of a stored register of that size.
 func (c *cluster) register(bytes int) fill {
-	used := ratio(bytes, shared.MaxContent)
+	used := ratio(bytes, sharedstate.MaxContent)
 	f := fill{now: used, expected: used * ratio(c.living.nodes+c.departed.nodes*c.growth, c.living.nodes+c.departed.nodes)}
 	if len(c.view.Register.Unnamed(c.window)) > 0 {
 		return f.reached(problems.NamesDropped)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -159,9 +159,9 @@ func TestShortages(t *testing.T) {
 		{"number of copies", 2 * day, func(f *fleet) { f.depart(440) }, "copies_per_agent 2.0"},
 		{"register", 2 * day, func(f *fleet) {
 			f.depart(300)
-			f.registerBytes = shared.MaxContent / 3
+			f.registerBytes = sharedstate.MaxContent / 3
 		}, "register 2.3"},
-		{"register of living nodes", day, func(f *fleet) { f.registerBytes = shared.MaxContent / 3 }, ""},
+		{"register of living nodes", day, func(f *fleet) { f.registerBytes = sharedstate.MaxContent / 3 }, ""},
 		{"register has dropped names", day, func(f *fleet) { f.unnamed = []register.Count{{Period: f.nodes[0].Periods[0]}} }, "register 1.0 names_dropped"},
 		{"cluster log", day, func(f *fleet) { f.clusterFile = 75 * mebi }, "cluster_log 1.0 current_size"},
 		{"cluster log, steady", 14 * day, func(f *fleet) { f.clusterFile = 75 * mebi }, ""},

@@ -26,7 +26,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -66,7 +66,7 @@ type Config struct {
 	Members  func() ([]roster.Member, <-chan struct{})
 	Expected Expected
 	// Store holds the register. If it is nil, the register is only in memory.
-	Store shared.Store
+	Store sharedstate.Store
 	// Objects provides the capacity and the zone of nodes. It may be nil.
 	Objects hardware.Source
 	// NodesChanged returns a channel that is closed at the next change of Expected or Objects that is not

@@ -19,7 +19,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
@@ -66,7 +66,7 @@ type fleet struct {
 	hardware.Source
 	t     *testing.T
 	id    *identity.Source
-	store shared.Store
+	store sharedstate.Store
 
 	rosterChanges, nodeChanges broadcast.Signal
 	passes                     int
@@ -77,7 +77,7 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, nodes ...string) *fleet {
-	f := &fleet{t: t, id: newIdentity(t), store: new(shared.Memory), agents: map[string]*fake{}, expected: map[string]int64{}}
+	f := &fleet{t: t, id: newIdentity(t), store: new(sharedstate.Memory), agents: map[string]*fake{}, expected: map[string]int64{}}
 	for _, name := range nodes {
 		f.add(name)
 	}
@@ -299,7 +299,7 @@ func TestNodeDies(t *testing.T) {
 }
 
 func TestNodeDiesWhileNoAggregatorRuns(t *testing.T) {
-	for name, store := range map[string]shared.Store{"stored": new(shared.Memory), "in memory": nil} {
+	for name, store := range map[string]sharedstate.Store{"stored": new(sharedstate.Memory), "in memory": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t, "a", "b")
@@ -367,7 +367,7 @@ func TestAgentsWithoutAReport(t *testing.T) {
 }
 
 // A hanging store never responds.
-type hanging struct{ shared.Store }
+type hanging struct{ sharedstate.Store }
 
 func (hanging) Load(ctx context.Context) ([]byte, string, error) {
 	<-ctx.Done()

@@ -14,7 +14,7 @@
 // Node existed, which machines had its name, when its clock was wrong, and when it lost power.
 //
 // The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
-// writes. Queries read an immutable [View], and never the [shared.Store].
+// writes. Queries read an immutable [View], and never the [sharedstate.Store].
 //
 // A node that joins and leaves while no aggregator runs gets no entry, so its loss is not reported. If the
 // register itself is lost, a new one has earlier time only once an agent has reported it.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unique"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -59,7 +59,7 @@ func encode(s *state, limit int) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		content := shared.Compress(text)
+		content := sharedstate.Compress(text)
 		if len(content) <= limit && len(text) <= maxDecoded {
 			return content, nil
 		}
@@ -171,7 +171,7 @@ func decode(content []byte) (*state, error) {
 		return &state{}, nil
 	}
 	var d document
-	err := shared.Decode(content, maxDecoded, &d)
+	err := sharedstate.Decode(content, maxDecoded, &d)
 	switch n := len(d.Names); {
 	case d.Format > format:
 		return nil, fmt.Errorf("%w, %d", errNewerFormat, d.Format)

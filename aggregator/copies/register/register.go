@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 
 // A Register holds the entries of all nodes. It is safe for concurrent use.
 type Register struct {
-	store   shared.Store
+	store   sharedstate.Store
 	log     *slog.Logger
 	writes  *prometheus.CounterVec
 	notify  func()
@@ -53,9 +53,9 @@ type state struct {
 
 // New returns an empty Register. If store is nil, the register is only in memory. notify is called
 // when [Register.Run] has changed the view or loaded the register, and must not block.
-func New(store shared.Store, notify func(), log *slog.Logger, reg prometheus.Registerer) *Register {
+func New(store sharedstate.Store, notify func(), log *slog.Logger, reg prometheus.Registerer) *Register {
 	r := &Register{
-		store: store, log: log, notify: notify, dirty: make(chan struct{}, 1), loaded: make(chan struct{}), maxSize: shared.MaxContent,
+		store: store, log: log, notify: notify, dirty: make(chan struct{}, 1), loaded: make(chan struct{}), maxSize: sharedstate.MaxContent,
 		state: state{entries: map[string]entry{}, since: time.Now().Unix(), unnamed: map[int64]int{}},
 		nodes: map[string]*Node{}, machines: map[string]*Machine{}, retention: DefaultRetention,
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -32,7 +32,7 @@ func set(bounds ...int64) (s period.Set) {
 // at sleeps until a number of seconds after the epoch.
 func at(seconds int64) { time.Sleep(time.Until(time.Unix(epoch+seconds, 0))) }
 
-func newRegister(store shared.Store) *Register {
+func newRegister(store sharedstate.Store) *Register {
 	return New(store, func() {}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 
@@ -214,7 +214,7 @@ func TestTimeThatExpiredBeforeARaiseIsStored(t *testing.T) {
 		r.Sampled("a", Ring{Periods: set(0, 700), Start: epoch, Retention: day})
 		at(day + 900)
 		r.Sampled("a", Ring{Periods: set(900, day+900), Start: epoch + day + 890, Retention: 14 * day})
-		content, err := encode(&r.state, shared.MaxContent)
+		content, err := encode(&r.state, sharedstate.MaxContent)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
@@ -45,7 +45,7 @@ func testReleasedRegister(t *testing.T, v released.Version) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, err := encode(s, shared.MaxContent)
+	written, err := encode(s, sharedstate.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}

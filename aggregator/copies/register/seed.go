@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // Seed stores a register that began at since, in Unix seconds, and has nodes that have departed. It
 // is for simulations of the past.
-func Seed(ctx context.Context, store shared.Store, since int64, departed []*Node) error {
+func Seed(ctx context.Context, store sharedstate.Store, since int64, departed []*Node) error {
 	s := &state{entries: map[string]entry{}, since: since}
 	for _, n := range departed {
 		machine, err := json.Marshal(n.Machine)
@@ -23,7 +23,7 @@ func Seed(ctx context.Context, store shared.Store, since int64, departed []*Node
 			machine: string(machine), address: n.Address, copied: n.Copied,
 		}
 	}
-	content, err := encode(s, shared.MaxContent)
+	content, err := encode(s, sharedstate.MaxContent)
 	if err != nil {
 		return err
 	}

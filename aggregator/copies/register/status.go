@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // A Status describes the register's store.
@@ -61,7 +61,7 @@ func (r *Register) countWrite(err error) {
 	switch {
 	case err == nil:
 		result = "ok"
-	case errors.Is(err, shared.ErrConflict):
+	case errors.Is(err, sharedstate.ErrConflict):
 		result = "conflict"
 	}
 	r.writes.WithLabelValues(result).Inc()

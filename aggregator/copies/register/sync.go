@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 const (
@@ -92,7 +92,7 @@ func (s *syncer) wait() time.Duration {
 
 // sync exchanges the register with the store, and returns the delay until the next exchange.
 func (s *syncer) sync(ctx context.Context) time.Duration {
-	err := shared.ErrNoStore
+	err := sharedstate.ErrNoStore
 	if s.store != nil {
 		bounded, cancel := context.WithTimeout(ctx, storeTimeout)
 		err = s.exchange(bounded)
@@ -101,7 +101,7 @@ func (s *syncer) sync(ctx context.Context) time.Duration {
 	if ctx.Err() != nil {
 		return readEvery
 	}
-	lasting := errors.Is(err, shared.ErrNoStore) || errors.Is(err, errNewerFormat)
+	lasting := errors.Is(err, sharedstate.ErrNoStore) || errors.Is(err, errNewerFormat)
 	switch {
 	case s.store == nil: // as configured
 	case err != nil && s.err == nil:
@@ -137,7 +137,7 @@ func (s *syncer) sync(ctx context.Context) time.Duration {
 // exchange reads the store, and writes to it if the register has more and the limit allows.
 func (s *syncer) exchange(ctx context.Context) (err error) {
 	for range attempts {
-		if err = s.attempt(ctx); !errors.Is(err, shared.ErrConflict) {
+		if err = s.attempt(ctx); !errors.Is(err, sharedstate.ErrConflict) {
 			break
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
@@ -30,7 +30,7 @@ func run(t *testing.T, r *Register) (stop func()) {
 
 func TestQuietClusterAndRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(shared.Memory)
+		store := new(sharedstate.Memory)
 		a, b := newRegister(store), newRegister(store)
 		stopA, stopB := run(t, a), run(t, b)
 		const end = 2 * day
@@ -60,7 +60,7 @@ func TestQuietClusterAndRestart(t *testing.T) {
 
 func TestRegisterReadLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(shared.Memory)
+		store := new(sharedstate.Memory)
 		a, b := newRegister(store), newRegister(store)
 		stop := run(t, a)
 		sample(a, 60, 0, 0, 60)
@@ -73,7 +73,7 @@ func TestRegisterReadLate(t *testing.T) {
 
 func TestPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(shared.Memory)
+		store := new(sharedstate.Memory)
 		a, b := newRegister(store), newRegister(store)
 		run(t, a)
 		run(t, b)
@@ -92,7 +92,7 @@ func TestPartition(t *testing.T) {
 
 // A racing store lets another register write before the first Save.
 type racing struct {
-	shared.Memory
+	sharedstate.Memory
 	before func()
 }
 
@@ -130,24 +130,24 @@ func TestConflictAndWriteRate(t *testing.T) {
 	})
 }
 
-type absent struct{ shared.Memory }
+type absent struct{ sharedstate.Memory }
 
-func (*absent) Load(context.Context) ([]byte, string, error) { return nil, "", shared.ErrNoStore }
+func (*absent) Load(context.Context) ([]byte, string, error) { return nil, "", sharedstate.ErrNoStore }
 
-func storeWith(content []byte) *shared.Memory {
-	store := new(shared.Memory)
+func storeWith(content []byte) *sharedstate.Memory {
+	store := new(sharedstate.Memory)
 	_ = store.Save(context.Background(), content, "0") // An empty store has this version.
 	return store
 }
 
-func holding(text string) *shared.Memory {
-	return storeWith(shared.Compress([]byte(text)))
+func holding(text string) *sharedstate.Memory {
+	return storeWith(sharedstate.Compress([]byte(text)))
 }
 
 func TestUnusableStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		store interface {
-			shared.Store
+			sharedstate.Store
 			Writes() int
 		}
 		writes int // including the one that stored the first content
@@ -201,7 +201,7 @@ func TestFormat_Slow(t *testing.T) {
 
 func testFormat(t *testing.T, nodes int) {
 	s := departed(nodes)
-	content, err := encode(s, shared.MaxContent)
+	content, err := encode(s, sharedstate.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func testFormat(t *testing.T, nodes int) {
 func TestOldestEntriesBecomeCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at(day)
-		store, all := new(shared.Memory), departed(700)
+		store, all := new(sharedstate.Memory), departed(700)
 		a, b := newRegister(store), newRegister(store)
 		a.maxSize = 8000
 		a.absorb(all)

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 func TestTimelinesConverge(t *testing.T) {
@@ -55,7 +55,7 @@ func eventful(r *Register) {
 
 func TestFactsOutlastARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(shared.Memory)
+		store := new(sharedstate.Memory)
 		a, b := newRegister(store), newRegister(store)
 		eventful(a)
 		run(t, a)
@@ -88,7 +88,7 @@ func TestFactsOutlastAWriteOfARelease(t *testing.T) {
 		north, _ := json.Marshal(Machine{Zone: "north"})
 		d.More, d.Machines[d.Facts[0][0]], d.Times[0][1] = nil, string(north), new(int64(-1)) // seen a second later
 		text, _ := json.Marshal(d)
-		stored, err := decode(shared.Compress(text))
+		stored, err := decode(sharedstate.Compress(text))
 		if err != nil || r.absorb(stored) == nil {
 			t.Fatalf("the facts are not written again: %v", err)
 		}
@@ -111,7 +111,7 @@ func TestInvalidFactsAreRejected(t *testing.T) {
 			d := documentOf(&r.state)
 			damage(d)
 			text, _ := json.Marshal(d)
-			if _, err := decode(shared.Compress(text)); err == nil {
+			if _, err := decode(sharedstate.Compress(text)); err == nil {
 				t.Errorf("%s: no error", name)
 			}
 		}

@@ -22,10 +22,10 @@ const (
 
 // budgetFor returns the limit of a node's response about a period, in bytes.
 func (c *Client) budgetFor(p period.Period) int64 {
-	if !query.IsLong(p) || !query.IsLongRetention(c.route.Retention) {
+	if !query.IsLong(p) || !query.IsLongRetention(c.plan.Retention) {
 		return c.budget
 	}
-	seconds := min(query.Elapsed(p), int64(c.route.Retention.Seconds()))
+	seconds := min(query.Elapsed(p), int64(c.plan.Retention.Seconds()))
 	days := (seconds + daySeconds - 1) / daySeconds
 	return min(c.budget, maxBudget) * min(days, maxBudgetDays)
 }

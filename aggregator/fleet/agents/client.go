@@ -68,7 +68,7 @@ type Config struct {
 // use.
 type Client struct {
 	*shared
-	route Route // zero unless the client is from Via
+	plan ReadPlan // zero unless the client is from Via
 }
 
 // shared is the state that a client shares with the results of [Client.Via].
@@ -150,7 +150,7 @@ func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, l
 		return query.Reply{Node: node}, err
 	}
 	reply.Known = in.End.GetKnown()
-	reply.Silence = silence(in)
+	reply.SampleGaps = sampleGapsOf(in)
 	return reply, err
 }
 
@@ -189,7 +189,7 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 		q.rawQuery = withNode(q.rawQuery, node)
 	}
 	sent := time.Now()
-	resp, err := c.send(ctx, to.Target, &q)
+	resp, err := c.send(ctx, to.Endpoint, &q)
 	if err != nil {
 		return nil, nodeError(ctx, to, err)
 	}
@@ -197,12 +197,12 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	body := &limitedBody{r: resp.Body, request: q, left: q.limit}
 	in, err := read(node, resp, body, each)
 	c.dialer.metrics.received.Add(float64(q.limit - body.left))
-	if in != nil && in.Header.GetTime() != 0 && to.Node == node && c.route.Clock != nil {
-		c.route.Clock(query.ClockOffset(time.UnixMilli(int64(in.Header.GetTime())), sent, time.Now()))
+	if in != nil && in.Header.GetTime() != 0 && to.Node == node && c.plan.Clock != nil {
+		c.plan.Clock(query.ClockOffset(time.UnixMilli(int64(in.Header.GetTime())), sent, time.Now()))
 	}
-	if in != nil && c.route.Check != nil {
+	if in != nil && c.plan.Check != nil {
 		if stored, ok := in.Header.PeriodSet(); ok {
-			if err := c.route.Check(to.Node, stored); err != nil {
+			if err := c.plan.Check(to.Node, stored); err != nil {
 				return nil, nodeError(ctx, to, err)
 			}
 		}

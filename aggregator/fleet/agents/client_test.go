@@ -92,7 +92,7 @@ func TestRefusalIsNotABrokenPipe(t *testing.T) {
 	f := newFleet(t)
 	agent := f.serve(f.agentTLS(node), frames(node))
 	d := f.clientAs(identity.Peer{Role: identity.Agent, Name: "node-2"}, Config{}).dialer
-	c, err := d.connect(t.Context(), Target{Node: node, At: netip.MustParseAddrPort(agent.Listener.Addr().String())})
+	c, err := d.connect(t.Context(), Endpoint{Node: node, At: netip.MustParseAddrPort(agent.Listener.Addr().String())})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func (c *Client) sendCluster(ctx context.Context, agent, path string, params url
 	if err != nil {
 		return err
 	}
-	resp, err := c.transport.send(ctx, to.Target, shortLane, path, params.Encode(), body)
+	resp, err := c.transport.send(ctx, to.Endpoint, shortLane, path, params.Encode(), body)
 	if err != nil {
 		return nodeError(ctx, to, err)
 	}

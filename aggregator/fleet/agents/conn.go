@@ -18,7 +18,7 @@ const alertWait = 100 * time.Millisecond
 type conn struct {
 	*tls.Conn
 	dialer *Dialer
-	to     Target
+	to     Endpoint
 	used   atomic.Int64 // time of the last write, in Unix nanoseconds
 	gone   bool         // absent from the roster at the last sweep; guarded by dialer.mu
 	closed func()       // set by OnClose; guarded by dialer.mu
@@ -58,7 +58,7 @@ func (c *conn) Close() error {
 func (d *Dialer) track(c *conn) {
 	d.mu.Lock()
 	d.conns[c] = struct{}{}
-	d.targets[c.to]++
+	d.endpoints[c.to]++
 	d.mu.Unlock()
 	d.metrics.connections.Inc()
 }
@@ -71,30 +71,30 @@ func (d *Dialer) untrack(c *conn) (closed func()) {
 		return nil
 	}
 	delete(d.conns, c)
-	d.targets[c.to]--
-	if d.targets[c.to] == 0 {
-		delete(d.targets, c.to)
+	d.endpoints[c.to]--
+	if d.endpoints[c.to] == 0 {
+		delete(d.endpoints, c.to)
 	}
 	d.metrics.connections.Dec()
 	return c.closed
 }
 
-// connected reports whether a connection to the target is open.
-func (d *Dialer) connected(to Target) bool {
+// connected reports whether a connection to the endpoint is open.
+func (d *Dialer) connected(to Endpoint) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.targets[to] > 0
+	return d.endpoints[to] > 0
 }
 
 // sweep closes two kinds of unneeded connections. The first lead to agents that are
 // absent from the roster in this sweep and the previous one, so their requests have
 // ended. The second are additional connections to an agent that were not used after
 // since.
-func (d *Dialer) sweep(inRoster func(Target) bool, since time.Time) {
+func (d *Dialer) sweep(inRoster func(Endpoint) bool, since time.Time) {
 	d.mu.Lock()
-	last := map[Target]*conn{} // the most recently used, for targets with several
+	last := map[Endpoint]*conn{} // the most recently used, for endpoints with several
 	for c := range d.conns {
-		if d.targets[c.to] > 1 && (last[c.to] == nil || last[c.to].used.Load() < c.used.Load()) {
+		if d.endpoints[c.to] > 1 && (last[c.to] == nil || last[c.to].used.Load() < c.used.Load()) {
 			last[c.to] = c
 		}
 	}
@@ -113,15 +113,15 @@ func (d *Dialer) sweep(inRoster func(Target) bool, since time.Time) {
 	}
 }
 
-// unused returns the targets that were sent nothing after since.
-func (d *Dialer) unused(since time.Time) []Target {
+// unused returns the endpoints that were sent nothing after since.
+func (d *Dialer) unused(since time.Time) []Endpoint {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	last := map[Target]int64{}
+	last := map[Endpoint]int64{}
 	for c := range d.conns {
 		last[c.to] = max(last[c.to], c.used.Load())
 	}
-	var unused []Target
+	var unused []Endpoint
 	for to, at := range last {
 		if at < since.UnixNano() {
 			unused = append(unused, to)

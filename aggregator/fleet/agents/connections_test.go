@@ -14,10 +14,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// longRoute is the route of an operation on a week.
+// longPlan is the read plan of an operation on a week.
 var (
-	longRoute   = Route{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
-	mediumRoute = Route{Pieces: []Piece{{node, period.Period{To: 86400}}}}
+	longPlan   = ReadPlan{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
+	mediumPlan = ReadPlan{Pieces: []Piece{{node, period.Period{To: 86400}}}}
 )
 
 func TestConnectionsPerNodeAreBounded(t *testing.T) {
@@ -30,7 +30,7 @@ func TestConnectionsPerNodeAreBounded(t *testing.T) {
 		<-free
 		answer(w, r)
 	})
-	c := f.client(Config{}).Via(longRoute)
+	c := f.client(Config{}).Via(longPlan)
 	errs := make(chan error)
 	const questions = 4 * perNode
 	for range questions {
@@ -81,7 +81,7 @@ func TestLanes(t *testing.T) {
 	var queries sync.WaitGroup
 	defer queries.Wait()
 	defer close(free)
-	for _, client := range []*Client{c.Via(longRoute), c.Via(mediumRoute), c} {
+	for _, client := range []*Client{c.Via(longPlan), c.Via(mediumPlan), c} {
 		for range perNode {
 			queries.Go(func() { _, _ = client.Select(t.Context(), node, model.Query{}, nil) })
 			<-busy
@@ -105,8 +105,8 @@ func TestConnectionsOfAllLanesAreBounded(t *testing.T) {
 	c := f.client(Config{})
 	var requests sync.WaitGroup
 	for range perLane {
-		requests.Go(func() { _, _ = c.Via(longRoute).Select(t.Context(), node, model.Query{}, nil) })
-		requests.Go(func() { _, _ = c.Via(mediumRoute).Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Via(longPlan).Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Via(mediumPlan).Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Latest(t.Context(), node, wire.Latest{}, nil) })
 	}

@@ -37,7 +37,7 @@ func (c *Client) report(ctx context.Context, node string, orders []byte) (copies
 	if err != nil {
 		return copies.Report{}, err
 	}
-	resp, err := c.transport.send(ctx, to.Target, shortLane, copies.Path, "", orders)
+	resp, err := c.transport.send(ctx, to.Endpoint, shortLane, copies.Path, "", orders)
 	if err != nil {
 		return copies.Report{}, nodeError(ctx, to, err)
 	}

@@ -25,7 +25,7 @@ func (c *Client) Debug(ctx context.Context, node, page, rawQuery string) (*http.
 	if c.local(node) != nil {
 		return nil, &Error{Node: node, Outcome: coverage.NotInRoster, Err: errLocal}
 	}
-	conn, err := c.dialer.Connect(ctx, to.Target)
+	conn, err := c.dialer.Connect(ctx, to.Endpoint)
 	if err != nil {
 		return nil, nodeError(ctx, to, fmt.Errorf("connect: %w", err))
 	}

@@ -31,12 +31,12 @@ type Dialer struct {
 	stop  context.CancelFunc
 	dials sync.WaitGroup
 
-	mu      sync.Mutex
-	closed  bool
-	conns   map[*conn]struct{} // open connections
-	targets map[Target]int     // number of open connections
-	warned  time.Time
-	skipped int // warnings suppressed since warned
+	mu        sync.Mutex
+	closed    bool
+	conns     map[*conn]struct{} // open connections
+	endpoints map[Endpoint]int   // number of open connections
+	warned    time.Time
+	skipped   int // warnings suppressed since warned
 }
 
 // NewDialer returns a Dialer that authenticates with the certificate of id. If dial is
@@ -48,7 +48,7 @@ func NewDialer(dial func(ctx context.Context, network, addr string) (net.Conn, e
 			return (&net.Dialer{KeepAliveConfig: obs.KeepAlive()}).DialContext(ctx, network, addr)
 		}
 	}
-	d := &Dialer{dial: dial, id: id, log: log, metrics: newMetrics(reg), conns: map[*conn]struct{}{}, targets: map[Target]int{}}
+	d := &Dialer{dial: dial, id: id, log: log, metrics: newMetrics(reg), conns: map[*conn]struct{}{}, endpoints: map[Endpoint]int{}}
 	d.life, d.stop = context.WithCancel(context.Background())
 	return d
 }
@@ -74,8 +74,8 @@ func (d *Dialer) begin() bool {
 }
 
 // Connect opens a TLS connection and verifies that the server is the agent of the
-// target's node. It returns early if ctx ends.
-func (d *Dialer) Connect(ctx context.Context, to Target) (net.Conn, error) {
+// endpoint's node. It returns early if ctx ends.
+func (d *Dialer) Connect(ctx context.Context, to Endpoint) (net.Conn, error) {
 	if !d.begin() {
 		return nil, net.ErrClosed
 	}
@@ -97,7 +97,7 @@ func (d *Dialer) Connect(ctx context.Context, to Target) (net.Conn, error) {
 	return nil, err
 }
 
-func (d *Dialer) connect(ctx context.Context, to Target) (*conn, error) {
+func (d *Dialer) connect(ctx context.Context, to Endpoint) (*conn, error) {
 	raw, err := d.dial(ctx, "tcp", to.At.String())
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (d *Dialer) connect(ctx context.Context, to Target) (*conn, error) {
 }
 
 // warn logs a rejected agent, at most once per warnEvery.
-func (d *Dialer) warn(to Target, err error) {
+func (d *Dialer) warn(to Endpoint, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()

@@ -31,7 +31,7 @@ type exchange struct {
 }
 
 // begin sends the request and reads the response header. An error ends the exchange.
-func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
+func (e *exchange) begin(to Endpoint, path, rawQuery string) (*Response, error) {
 	e.stop = context.AfterFunc(e.ctx, e.conn.expire) // interrupts I/O
 	e.head = io.LimitedReader{R: e.conn.Conn, N: maxHeader}
 	e.buffers = e.transport.buffers.Get().(*buffers)
@@ -55,7 +55,7 @@ func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
 	return &e.resp, nil
 }
 
-func (e *exchange) roundTrip(to Target, path, rawQuery string) (head, error) {
+func (e *exchange) roundTrip(to Endpoint, path, rawQuery string) (head, error) {
 	var err error
 	if e.request, err = appendRequest(e.request[:0], to, path, rawQuery, e.body); err != nil {
 		return head{}, err

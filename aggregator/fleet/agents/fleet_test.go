@@ -148,10 +148,10 @@ func (f *fleet) clientOf(id *identity.Source, cfg Config) *Client {
 	return c
 }
 
-// target is where the roster has a node's agent.
-func (f *fleet) target(name string) Target {
+// endpoint is where the roster has a node's agent.
+func (f *fleet) endpoint(name string) Endpoint {
 	m, _ := f.Lookup(identity.Agent, name)
-	return agentOf(m.Member).Target
+	return agentOf(m.Member).Endpoint
 }
 
 // frames is an agent that answers with those chunks.

@@ -110,9 +110,9 @@ func (c *Client) Connected() error {
 	return nil
 }
 
-// inRoster reports whether the roster has the target's node alive at the target's
+// inRoster reports whether the roster has the endpoint's node alive at the endpoint's
 // address.
-func (c *Client) inRoster(to Target) bool { return c.Incarnation(to.Node).At == to.At }
+func (c *Client) inRoster(to Endpoint) bool { return c.Incarnation(to.Node).At == to.At }
 
 // A keeper queues the agents that need a connection.
 type keeper struct {
@@ -135,7 +135,7 @@ func (k *keeper) update(watch Watch) <-chan struct{} {
 		a := agentOf(m)
 		if was := k.known[m.Name]; was != a {
 			// After a restart at the same address, the open connections are dead.
-			k.queue = append(k.queue, opening{a, was.Target == a.Target})
+			k.queue = append(k.queue, opening{a, was.Endpoint == a.Endpoint})
 		}
 		known[m.Name] = a
 	}
@@ -144,9 +144,9 @@ func (k *keeper) update(watch Watch) <-chan struct{} {
 }
 
 // refresh queues agents whose connections have been idle for long.
-func (k *keeper) refresh(unused []Target) {
+func (k *keeper) refresh(unused []Endpoint) {
 	for _, to := range unused {
-		if a := k.known[to.Node]; a.Target == to {
+		if a := k.known[to.Node]; a.Endpoint == to {
 			k.queue = append(k.queue, opening{a, true})
 		}
 	}
@@ -158,7 +158,7 @@ func (k *keeper) next(c *Client) (agent, bool) {
 	for len(k.queue) > 0 {
 		a := k.queue[0]
 		k.queue = k.queue[1:]
-		if k.known[a.Node] == a.agent && (a.again || !c.dialer.connected(a.Target)) {
+		if k.known[a.Node] == a.agent && (a.again || !c.dialer.connected(a.Endpoint)) {
 			return a.agent, true
 		}
 	}

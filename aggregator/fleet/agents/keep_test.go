@@ -78,13 +78,13 @@ func TestConnectionsComeAheadOfQuestions(t *testing.T) {
 	if got := <-asked; got != "now" {
 		t.Errorf("asked %s", got)
 	}
-	gone := Target{node, netip.MustParseAddrPort(old.String())}
+	gone := Endpoint{node, netip.MustParseAddrPort(old.String())}
 	c.dialer.sweep(c.inRoster, time.Now().Add(-spareIdle))
 	if !c.dialer.connected(gone) {
 		t.Error("the old connection was closed at once, when it may have been in use")
 	}
 	c.dialer.sweep(c.inRoster, time.Now().Add(-spareIdle))
-	if c.dialer.connected(gone) || !c.dialer.connected(f.target(node)) || gauge(t, c.dialer.metrics.connections) != 1 {
+	if c.dialer.connected(gone) || !c.dialer.connected(f.endpoint(node)) || gauge(t, c.dialer.metrics.connections) != 1 {
 		t.Errorf("connected to the old place: %t; %v connections", c.dialer.connected(gone), gauge(t, c.dialer.metrics.connections))
 	}
 	if n := f.dials.Load(); n != 2 {
@@ -193,7 +193,7 @@ func TestSpareConnectionsAreClosed(t *testing.T) {
 	f := newFleet(t)
 	f.serve(f.agentTLS(node), frames(node, "x"))
 	c := f.client(Config{})
-	to := f.target(node)
+	to := f.endpoint(node)
 	var conns []*conn
 	for range 3 {
 		opened, err := c.dialer.connect(t.Context(), to)

@@ -31,22 +31,22 @@ func (c *Client) laneOf(q *request) lane {
 	if q.path == wire.LatestPath {
 		return urgentLane
 	}
-	if len(c.route.Pieces) == 0 {
+	if len(c.plan.Pieces) == 0 {
 		return shortLane
 	}
-	switch length := wire.LengthOf(c.route.Pieces[0].Period); {
+	switch length := wire.LengthOf(c.plan.Pieces[0].Period); {
 	case length == wire.Long:
 		return longLane
 	case length == wire.Medium:
 		return mediumLane
-	case c.route.Urgent:
+	case c.plan.Urgent:
 		return urgentLane
 	}
 	return shortLane
 }
 
 // acquire returns a connection for a request in a lane.
-func (t *Transport) acquire(ctx context.Context, to Target, in lane) (*pooledConn, error) {
+func (t *Transport) acquire(ctx context.Context, to Endpoint, in lane) (*pooledConn, error) {
 	shared := &t.pools[longLane]
 	if in == longLane {
 		return shared.acquire(ctx, to, 0)

@@ -71,6 +71,6 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	reply.Periods, reply.HasPeriods = in.Header.PeriodSet()
 	reply.Unlisted = in.End.GetUnlisted()
 	reply.Local = c.local(node) != nil
-	reply.Silent = silence(in).Why
+	reply.Silent = sampleGapsOf(in).Why
 	return reply, err
 }

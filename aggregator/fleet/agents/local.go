@@ -31,7 +31,7 @@ func withLocal(r Roster, local func(string) http.Handler) Roster {
 }
 
 // send sends a request to an agent, or serves it in process.
-func (c *Client) send(ctx context.Context, to Target, q *request) (*Response, error) {
+func (c *Client) send(ctx context.Context, to Endpoint, q *request) (*Response, error) {
 	h := c.local(to.Node)
 	if h == nil {
 		return c.transport.send(ctx, to, c.laneOf(q), q.path, q.rawQuery, q.body)

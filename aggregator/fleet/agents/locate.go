@@ -14,7 +14,7 @@ import (
 
 // An agent is a live agent in the roster.
 type agent struct {
-	Target
+	Endpoint
 	start int64
 }
 
@@ -51,5 +51,5 @@ func (c *Client) locate(node string) (agent, error) {
 }
 
 func agentOf(m roster.Member) agent {
-	return agent{Target: Target{Node: m.Name, At: netip.AddrPortFrom(m.Addr, m.PeerPort)}, start: m.Start.Unix()}
+	return agent{Endpoint: Endpoint{Node: m.Name, At: netip.AddrPortFrom(m.Addr, m.PeerPort)}, start: m.Start.Unix()}
 }

@@ -21,11 +21,11 @@ type pager struct {
 	node    string
 	reserve func(bytes int) bool
 
-	silence query.Silence // of all responses
-	err     error         // of the first request that failed
+	sampleGaps query.SampleGaps // of all responses
+	err        error            // of the first request that failed
 }
 
-// newPager returns a pager along the client's route. reserve may be nil.
+// newPager returns a pager along the client's read plan. reserve may be nil.
 func (c *Client) newPager(ctx context.Context, node string, reserve func(bytes int) bool) *pager {
 	if reserve == nil {
 		reserve = func(int) bool { return true }
@@ -54,7 +54,7 @@ func (p *pager) fetch(page model.Query, yield func([]byte, error) bool) bool {
 		held += bytes
 		return p.reserve(bytes)
 	})
-	p.silence.Add(reply.Silence)
+	p.sampleGaps.Add(reply.SampleGaps)
 	if err != nil {
 		p.err = cmp.Or(p.err, err)
 		yield(nil, err)

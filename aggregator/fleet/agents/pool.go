@@ -33,7 +33,7 @@ type pooledConn struct {
 
 // A hostPool holds the connections to one agent. It stays in pool.all while any are open.
 type hostPool struct {
-	to      Target
+	to      Endpoint
 	open    int           // connections, dials included
 	idle    []*pooledConn // the most recently used is last
 	waiting []chan *pooledConn
@@ -48,13 +48,13 @@ type pool struct {
 
 	mu     sync.Mutex
 	closed bool
-	all    map[Target]*hostPool // targets with open connections
+	all    map[Endpoint]*hostPool // endpoints with open connections
 }
 
 // acquire returns an idle connection to an agent. If there is none, it opens one or, at
 // the limit, waits for one. It returns early if ctx ends, and errBusy if patience is not 0 and the wait
 // takes longer.
-func (s *pool) acquire(ctx context.Context, to Target, patience time.Duration) (*pooledConn, error) {
+func (s *pool) acquire(ctx context.Context, to Endpoint, patience time.Duration) (*pooledConn, error) {
 	s.mu.Lock()
 	l := s.all[to]
 	if l == nil {
@@ -195,7 +195,7 @@ func (s *pool) remove(c *pooledConn) {
 }
 
 // dropIdle closes the idle connections to an agent.
-func (s *pool) dropIdle(to Target) {
+func (s *pool) dropIdle(to Endpoint) {
 	s.mu.Lock()
 	var idle []*pooledConn
 	if l := s.all[to]; l != nil {
@@ -214,12 +214,12 @@ func (s *pool) dropIdle(to Target) {
 func (s *pool) close() {
 	s.mu.Lock()
 	s.closed = true
-	var targets []Target
+	var endpoints []Endpoint
 	for to := range s.all {
-		targets = append(targets, to)
+		endpoints = append(endpoints, to)
 	}
 	s.mu.Unlock()
-	for _, to := range targets {
+	for _, to := range endpoints {
 		s.dropIdle(to)
 	}
 }

@@ -91,8 +91,8 @@ func statusError(node string, resp *Response) error {
 // quote shortens a node's text to one line of valid UTF-8.
 func quote(s string) string { return oneLine(s, maxQuoted) }
 
-// silence returns the kubelet failure and the gaps that the agent reported, if any.
-func silence(in *wire.Reader) (s query.Silence) {
+// sampleGapsOf returns the kubelet failure and the gaps that the agent reported, if any.
+func sampleGapsOf(in *wire.Reader) (s query.SampleGaps) {
 	for _, g := range in.End.GetGaps() {
 		s.Gaps = append(s.Gaps, query.Gap{From: int64(min(g.GetFrom(), math.MaxUint32)), To: int64(min(g.GetTo(), math.MaxUint32))})
 	}

@@ -19,12 +19,12 @@ import (
 // A SeriesReply describes the input from which the records of [Client.Series] were computed.
 type SeriesReply struct {
 	eval.Report
-	// Unable is the reason why an agent of the route has no sources at all, with the remedy. It
+	// Unable is the reason why an agent of the read plan has no sources at all, with the remedy. It
 	// is empty if all agents were queried.
 	Unable string
-	// Outdated is set if the request has a join, and an agent of the route is too old to store logs.
-	Outdated bool
-	Silence  query.Silence
+	// Outdated is set if the request has a join, and an agent of the read plan is too old to store logs.
+	Outdated   bool
+	SampleGaps query.SampleGaps
 }
 
 // A RecordsFunc receives all records of the operation with an index, of which there is at least one. It may
@@ -38,7 +38,7 @@ type seriesResult struct {
 }
 
 // Series runs a valid request on a node, and calls each once the result is whole. tail is needed only for
-// a join. If the route is joined, or if the agent cannot run the request, Series fetches its input and runs
+// a join. If the read plan is joined, or if the agent cannot run the request, Series fetches its input and runs
 // it locally, unless it is shared. An agent without [roster.CanServeSeries] counts as one whose sources are off. Cancellation,
 // reserve and errors work as in [Client.Select].
 func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail Tail, reserve func(bytes int) bool, each RecordsFunc) (SeriesReply, error) {
@@ -72,7 +72,7 @@ func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail 
 	return result.SeriesReply, nil
 }
 
-// canRun reports whether the route has one agent, which can run a request. That is true for one that is not
+// canRun reports whether the read plan has one agent, which can run a request. That is true for one that is not
 // alive, so that the request fails as usual.
 func (c *Client) canRun(node string, r *eval.Request) bool {
 	if c.joined() {
@@ -112,7 +112,7 @@ func (c *Client) sendSeries(ctx context.Context, node string, r eval.Request, ta
 	return result, err
 }
 
-// fetchSeries sends a request to the only agent of the route. q has the options for the response, whose
+// fetchSeries sends a request to the only agent of the read plan. q has the options for the response, whose
 // limit applies to each operation.
 func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, q request) (result seriesResult, err error) {
 	q.body, err = c.encodeSeries(node, r)
@@ -137,7 +137,7 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	if err := result.parse(frames, len(r.Operations)); err != nil {
 		return result, &Error{Node: c.agentFor(node), Outcome: coverage.Truncated, Err: err}
 	}
-	result.Silence = silence(in)
+	result.SampleGaps = sampleGapsOf(in)
 	return result, nil
 }
 

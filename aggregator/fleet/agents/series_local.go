@@ -17,7 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// seriesLocally fetches the input of a request from the route's agents, and runs the request on it.
+// seriesLocally fetches the input of a request from the read plan's agents, and runs the request on it.
 func (c *Client) seriesLocally(ctx context.Context, node string, r *eval.Request, tail Tail, reserve func(int) bool) (result seriesResult, err error) {
 	if reserve == nil {
 		reserve = func(int) bool { return true }
@@ -46,17 +46,17 @@ func (c *Client) seriesLocally(ctx context.Context, node string, r *eval.Request
 	if _, ofAgent := errors.AsType[*Error](err); err != nil && !ofAgent {
 		err = &Error{Node: node, Outcome: Outcome(err), Err: fmt.Errorf("evaluate its series: %w", err)}
 	}
-	result.Silence.Add(history.silence)
+	result.SampleGaps.Add(history.sampleGaps)
 	return result, err
 }
 
-// A fetchedHistory is a [summary.History] that fetches chunks along a route.
+// A fetchedHistory is a [summary.History] that fetches chunks along a read plan.
 type fetchedHistory struct {
-	ctx     context.Context
-	client  *Client
-	node    string
-	reserve func(bytes int) bool
-	silence query.Silence // of all responses
+	ctx        context.Context
+	client     *Client
+	node       string
+	reserve    func(bytes int) bool
+	sampleGaps query.SampleGaps // of all responses
 }
 
 func (h *fetchedHistory) Read(q query.Request, columns []model.Metric, use func(*query.Reader) error) error {
@@ -72,7 +72,7 @@ func (h *fetchedHistory) Read(q query.Request, columns []model.Metric, use func(
 	if err != nil {
 		return err
 	}
-	h.silence.Add(reply.Silence)
+	h.sampleGaps.Add(reply.SampleGaps)
 	result := query.Collect(&q, []query.Reply{{Node: h.node, Chunks: reply.Chunks, Timeline: reply.Timeline}}, coverage.Coverage{})
 	if err := use(query.NewReader(q, result, columns)); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (c *Client) selectInput(ctx context.Context, node string, q model.Query, re
 	return c.selectFrom(ctx, node, q, inputBudgets*c.budgetFor(periodOf(q)), reserve)
 }
 
-// fetchSources sets the sources of local to the merged points of the route's agents. Each agent returns
+// fetchSources sets the sources of local to the merged points of the read plan's agents. Each agent returns
 // all that it has, because the times of points need not lie in the slot in which they were read.
 func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func(int) bool, local *eval.Node, reply *SeriesReply) error {
 	var input eval.Request
@@ -104,7 +104,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 		}
 	}
 	elapsed := period.Period{To: time.Now().Unix() + 1}
-	pieces := c.route.Pieces
+	pieces := c.plan.Pieces
 	if len(pieces) == 0 {
 		pieces = []Piece{{local.Name, elapsed}}
 	}
@@ -113,7 +113,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 	local.Sources = memory
 	local.Partial = true
 	local.Copy = pieces[len(pieces)-1].Agent != local.Name
-	for _, agent := range c.route.Also {
+	for _, agent := range c.plan.Also {
 		pieces = append(slices.Clip(pieces), Piece{Agent: agent})
 	}
 	for i, piece := range pieces {
@@ -133,7 +133,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 			return &Error{Node: piece.Agent, Outcome: Outcome(err), Err: err}
 		}
 		local.Sampled = local.Sampled.Union(part.Sampled)
-		reply.Silence.Add(part.Silence)
+		reply.SampleGaps.Add(part.SampleGaps)
 	}
 	return nil
 }

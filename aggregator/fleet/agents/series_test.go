@@ -87,7 +87,7 @@ func TestSeries(t *testing.T) {
 				Scope: eval.Scope{Nodes: true}, Sources: []labelled.Source{labelled.Proc},
 			}
 			mergers := []*eval.Merger{eval.NewMerger(o, 10), eval.NewMerger(o, 10)}
-			reply, err := f.client(Config{}).Via(Route{Pieces: c.pieces}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o, o}}, nil, nil,
+			reply, err := f.client(Config{}).Via(ReadPlan{Pieces: c.pieces}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o, o}}, nil, nil,
 				func(i int, records [][]byte) error { return mergers[i].Add(records...) })
 			if err != nil || requests.Load() != c.requests {
 				t.Fatalf("%d requests, want %d: %v", requests.Load(), c.requests, err)

@@ -38,7 +38,7 @@ func (c *Client) SendChanges(ctx context.Context, node string, u state.Update) e
 	if err != nil {
 		return err
 	}
-	resp, err := c.transport.send(ctx, to.Target, shortLane, states.UpdatePath, "", body)
+	resp, err := c.transport.send(ctx, to.Endpoint, shortLane, states.UpdatePath, "", body)
 	if err != nil {
 		return nodeError(ctx, to, err)
 	}
@@ -74,13 +74,13 @@ type Tail func(whole bool) state.Update
 type StatesReply struct {
 	// Watched is the part of the query's period that the log covers.
 	Watched period.Set
-	// Outdated is set if an agent of the route is too old to store logs.
-	Outdated bool
-	Silence  query.Silence
+	// Outdated is set if an agent of the read plan is too old to store logs.
+	Outdated   bool
+	SampleGaps query.SampleGaps
 }
 
 // States runs a query on a node's log, extended by its tail. Once the result is whole, it calls each
-// for every record. If the route is joined or the agent stores no logs, States fetches the logs and
+// for every record. If the read plan is joined or the agent stores no logs, States fetches the logs and
 // samples that exist, and runs the query locally. Cancellation, reserve and errors work as in
 // [Client.Select].
 func (c *Client) States(ctx context.Context, node string, q *states.Query, tail Tail, reserve func(bytes int) bool, each func([]byte) error) (reply StatesReply, err error) {
@@ -104,7 +104,7 @@ func (c *Client) States(ctx context.Context, node string, q *states.Query, tail 
 	return reply, nil
 }
 
-// fetchStates sends a request to the only agent of the route.
+// fetchStates sends a request to the only agent of the read plan.
 func (c *Client) fetchStates(ctx context.Context, node string, r states.Request, limit int64, reserve func(int) bool) (reply StatesReply, records [][]byte, _ error) {
 	body, err := encodeBody(node, r)
 	if err != nil {
@@ -123,10 +123,10 @@ func (c *Client) fetchStates(ctx context.Context, node string, r states.Request,
 	if len(records) == 0 || json.Unmarshal(records[0], &reply.Watched) != nil {
 		return reply, nil, &Error{Node: c.agentFor(node), Outcome: coverage.Truncated, Err: errors.New("the response does not begin with the watched periods")}
 	}
-	return StatesReply{Watched: period.Of(reply.Watched...), Silence: silence(in)}, records[1:], nil
+	return StatesReply{Watched: period.Of(reply.Watched...), SampleGaps: sampleGapsOf(in)}, records[1:], nil
 }
 
-// statesLocally merges memory with the logs of the route's agents, and runs the query on the result.
+// statesLocally merges memory with the logs of the read plan's agents, and runs the query on the result.
 func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query, memory state.Log, reserve func(int) bool) (reply StatesReply, records [][]byte, _ error) {
 	log, outdated, err := c.mergedLog(ctx, node, &q.Filter, memory, reserve)
 	if err != nil {
@@ -146,15 +146,15 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 		err = &Error{Node: node, Outcome: Outcome(err), Err: fmt.Errorf("evaluate its states: %w", err)}
 	}
 	reply.Watched = source.Log.Watched
-	reply.Silence = samples.silence
+	reply.SampleGaps = samples.sampleGaps
 	return reply, records, cmp.Or(samples.err, err)
 }
 
-// mergedLog returns the selected part of memory and of the logs of the route's agents. outdated is set if
+// mergedLog returns the selected part of memory and of the logs of the read plan's agents. outdated is set if
 // one of them stores no logs.
 func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, memory state.Log, reserve func(int) bool) (_ state.Log, outdated bool, _ error) {
-	logs, holders := []state.Log{memory}, append([]string{c.agentFor(node)}, c.route.Also...)
-	for _, piece := range c.route.Pieces {
+	logs, holders := []state.Log{memory}, append([]string{c.agentFor(node)}, c.plan.Also...)
+	for _, piece := range c.plan.Pieces {
 		if !slices.Contains(holders, piece.Agent) {
 			holders = append(holders, piece.Agent)
 		}
@@ -174,7 +174,7 @@ func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, me
 	return merged.Select(f), outdated, nil
 }
 
-// fetchLog returns the selected part of the log that the only agent of the route has stored.
+// fetchLog returns the selected part of the log that the only agent of the read plan has stored.
 func (c *Client) fetchLog(ctx context.Context, node string, f state.Filter, reserve func(int) bool) (log state.Log, _ error) {
 	_, records, err := c.fetchStates(ctx, node, states.Request{Query: states.Query{Filter: f, Whole: true}}, inputBudgets*c.budgetFor(f.Period), reserve)
 	if err != nil {

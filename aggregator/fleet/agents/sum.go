@@ -14,13 +14,13 @@ import (
 )
 
 // Sum adds up a node's pods by namespace. Once the result is whole, it calls each for every record of
-// [sum.Node]. If the agent cannot add them up, Sum fetches the samples and does so locally. The silence,
+// [sum.Node]. If the agent cannot add them up, Sum fetches the samples and does so locally. The sample gaps,
 // cancellation, reserve and errors work as in [Client.Select].
-func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.Silence, error) {
+func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.SampleGaps, error) {
 	buffer := c.buffer()
 	defer c.buffers.Put(buffer)
 	var records [][]byte
-	var silent query.Silence
+	var silent query.SampleGaps
 	need := required(q)
 	err := c.negotiate(node, need, func(have roster.Capabilities) (err error) {
 		if c.joined() || !have.Has(need) {
@@ -36,7 +36,7 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 			}
 		})
 		if err == nil {
-			silent = silence(in)
+			silent = sampleGapsOf(in)
 		}
 		return err
 	})
@@ -52,7 +52,7 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 }
 
 // sumLocally fetches a node's samples, and adds them up.
-func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) ([][]byte, query.Silence, error) {
+func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) ([][]byte, query.SampleGaps, error) {
 	samples := c.newPager(ctx, node, reserve)
 	slots := q
 	slots.Sum, slots.Step, slots.Agg = false, 0, ""
@@ -64,11 +64,11 @@ func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, res
 	})
 	switch {
 	case samples.err != nil:
-		return nil, samples.silence, samples.err
+		return nil, samples.sampleGaps, samples.err
 	case !fits:
-		return nil, samples.silence, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
+		return nil, samples.sampleGaps, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
 	case err != nil:
-		return nil, samples.silence, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
+		return nil, samples.sampleGaps, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
 	}
-	return records, samples.silence, nil
+	return records, samples.sampleGaps, nil
 }

@@ -38,7 +38,7 @@ func exchangeTargets[T targets.Reply | []targets.Status | []targets.Metric](ctx 
 	if err != nil {
 		return result, err
 	}
-	resp, err := c.transport.send(ctx, to.Target, shortLane, path, query, body)
+	resp, err := c.transport.send(ctx, to.Endpoint, shortLane, path, query, body)
 	if err != nil {
 		return result, nodeError(ctx, to, err)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// A Target is a node and the address of its agent.
-type Target struct {
+// An Endpoint is a node and the address of its agent.
+type Endpoint struct {
 	Node string
 	At   netip.AddrPort
 }
@@ -32,8 +32,8 @@ type Response struct {
 
 // A TransportConfig configures a [Transport].
 type TransportConfig struct {
-	// Connect opens a connection and authenticates the target. See [Dialer.Connect].
-	Connect func(ctx context.Context, to Target) (net.Conn, error)
+	// Connect opens a connection and authenticates the endpoint. See [Dialer.Connect].
+	Connect func(ctx context.Context, to Endpoint) (net.Conn, error)
 	// IdleTimeout is how long a connection is kept between two requests.
 	IdleTimeout time.Duration
 }
@@ -73,7 +73,7 @@ type buffers struct {
 func NewTransport(cfg TransportConfig) *Transport {
 	t := &Transport{}
 	for i := range t.pools {
-		t.pools[i] = pool{cfg: cfg, all: map[Target]*hostPool{}}
+		t.pools[i] = pool{cfg: cfg, all: map[Endpoint]*hostPool{}}
 	}
 	t.buffers.New = func() any {
 		return &buffers{make([]byte, 0, writeBuffer), bufio.NewReaderSize(nil, readBuffer)}
@@ -92,14 +92,14 @@ func (t *Transport) Close() {
 // the response whatever its status. It does not follow redirects.
 //
 // If ctx ends, or the body is closed before its end, the connection is closed.
-// A connection is reused only for the same Target. If a reused connection turns
+// A connection is reused only for the same Endpoint. If a reused connection turns
 // out to be closed, Get sends the request once more on another one. It uses no spare connection.
-func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error) {
+func (t *Transport) Get(ctx context.Context, to Endpoint, path, rawQuery string) (*Response, error) {
 	return t.send(ctx, to, longLane, path, rawQuery, nil)
 }
 
 // send is like Get for any lane. If body is not nil, it posts it as JSON. The request must be idempotent.
-func (t *Transport) send(ctx context.Context, to Target, in lane, path, rawQuery string, body []byte) (*Response, error) {
+func (t *Transport) send(ctx context.Context, to Endpoint, in lane, path, rawQuery string, body []byte) (*Response, error) {
 	for again := false; ; again = true {
 		l, err := t.acquire(ctx, to, in)
 		if err != nil {
@@ -118,7 +118,7 @@ func (t *Transport) send(ctx context.Context, to Target, in lane, path, rawQuery
 }
 
 // appendRequest appends the encoded HTTP request to b.
-func appendRequest(b []byte, to Target, path, rawQuery string, body []byte) ([]byte, error) {
+func appendRequest(b []byte, to Endpoint, path, rawQuery string, body []byte) ([]byte, error) {
 	method := "GET "
 	if body != nil {
 		method = "POST "

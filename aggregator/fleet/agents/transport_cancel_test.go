@@ -14,7 +14,7 @@ import (
 
 // ends asks, ends ctx once asked, and wants to hear that at once, and the
 // agent to see the connection go.
-func (b *bench) ends(to agents.Target, asked, gone <-chan struct{}) {
+func (b *bench) ends(to agents.Endpoint, asked, gone <-chan struct{}) {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(b.t.Context())
 	defer cancel()
@@ -32,13 +32,13 @@ func (b *bench) ends(to agents.Target, asked, gone <-chan struct{}) {
 
 func endsInDial(b *bench) {
 	asked, gone := make(chan struct{}), make(chan struct{})
-	b.connect = func(ctx context.Context, _ agents.Target) (net.Conn, error) {
+	b.connect = func(ctx context.Context, _ agents.Endpoint) (net.Conn, error) {
 		close(asked)
 		<-ctx.Done()
 		close(gone)
 		return nil, ctx.Err()
 	}
-	b.ends(agents.Target{Node: node, At: netip.MustParseAddrPort("127.0.0.1:1")}, asked, gone)
+	b.ends(agents.Endpoint{Node: node, At: netip.MustParseAddrPort("127.0.0.1:1")}, asked, gone)
 }
 
 func endsInHandshake(b *bench) {

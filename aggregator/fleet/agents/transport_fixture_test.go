@@ -29,7 +29,7 @@ type bench struct {
 	authority *identitytest.Authority
 	transport *agents.Transport
 	// connect opens connections; dials counts them.
-	connect func(ctx context.Context, to agents.Target) (net.Conn, error)
+	connect func(ctx context.Context, to agents.Endpoint) (net.Conn, error)
 	dials   atomic.Int32
 }
 
@@ -42,7 +42,7 @@ func newBench(t *testing.T, as identity.Peer) *bench {
 	dialer := agents.NewDialer(nil, b.load(as), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.connect = dialer.Connect
 	b.transport = agents.NewTransport(agents.TransportConfig{
-		Connect: func(ctx context.Context, to agents.Target) (net.Conn, error) {
+		Connect: func(ctx context.Context, to agents.Endpoint) (net.Conn, error) {
 			b.dials.Add(1)
 			return b.connect(ctx, to)
 		},
@@ -72,18 +72,18 @@ func (b *bench) tls(name string) *tls.Config {
 }
 
 // agent serves h as node.
-func (b *bench) agent(h http.HandlerFunc) (*httptest.Server, agents.Target) {
+func (b *bench) agent(h http.HandlerFunc) (*httptest.Server, agents.Endpoint) {
 	s := httptest.NewUnstartedServer(h)
 	s.TLS = b.tls(node)
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
 	s.StartTLS()
 	b.t.Cleanup(s.Close)
-	return s, agents.Target{Node: node, At: netip.MustParseAddrPort(s.Listener.Addr().String())}
+	return s, agents.Endpoint{Node: node, At: netip.MustParseAddrPort(s.Listener.Addr().String())}
 }
 
 // listen runs a raw server in the place of node's agent.
-func (b *bench) listen(handle func(net.Conn)) agents.Target {
-	return agents.Target{Node: node, At: netip.MustParseAddrPort(agents.ServeTCP(b.t, handle).String())}
+func (b *bench) listen(handle func(net.Conn)) agents.Endpoint {
+	return agents.Endpoint{Node: node, At: netip.MustParseAddrPort(agents.ServeTCP(b.t, handle).String())}
 }
 
 // answer is what came back.
@@ -93,7 +93,7 @@ type answer struct {
 }
 
 // get asks and reads the whole answer.
-func (b *bench) get(ctx context.Context, to agents.Target) (answer, error) {
+func (b *bench) get(ctx context.Context, to agents.Endpoint) (answer, error) {
 	resp, err := b.transport.Get(ctx, to, "/peer/v1/chunks", "from=1&to=2")
 	if err != nil {
 		return answer{}, err
@@ -104,7 +104,7 @@ func (b *bench) get(ctx context.Context, to agents.Target) (answer, error) {
 }
 
 // want asks, and wants that body.
-func (b *bench) want(to agents.Target, body string) {
+func (b *bench) want(to agents.Endpoint, body string) {
 	b.t.Helper()
 	got, err := b.get(b.t.Context(), to)
 	if err != nil || got.body != body {

@@ -161,7 +161,7 @@ func anotherAgent(b *bench) {
 	b.want(old, "old")
 	b.want(moved, "moved")
 	b.dialed(2, "one node at two addresses")
-	_, err := b.get(b.t.Context(), agents.Target{Node: "node-2", At: old.At})
+	_, err := b.get(b.t.Context(), agents.Endpoint{Node: "node-2", At: old.At})
 	if !identity.Unauthorized(err) {
 		b.t.Errorf("another node at that address: %v", err)
 	}
@@ -230,7 +230,7 @@ func many(b *bench) {
 func closes(b *bench) {
 	closed := make(chan struct{})
 	connect := b.connect
-	b.connect = func(ctx context.Context, to agents.Target) (net.Conn, error) {
+	b.connect = func(ctx context.Context, to agents.Endpoint) (net.Conn, error) {
 		c, err := connect(ctx, to)
 		return watched{c, sync.OnceFunc(func() { close(closed) })}, err
 	}

@@ -95,7 +95,7 @@ func (q *Query) Do(ctx context.Context, nodes []string, request RequestFunc) []R
 
 // DoWithCopies is like [Query.Do], but the requests to nodes[own:] read copies that these nodes
 // hold. A holder may occur several times, and gets a limited number of requests at a time. Their
-// results do not affect its breaker. DoWithCopies may be called again, for other sources of the
+// results do not affect its breaker. DoWithCopies may be called again, for other replicas of the
 // nodes that failed.
 func (q *Query) DoWithCopies(ctx context.Context, nodes []string, own int, request RequestFunc) []Result {
 	limited, cancel := context.WithDeadline(ctx, q.deadline)

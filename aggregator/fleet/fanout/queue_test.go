@@ -81,14 +81,14 @@ func requestTo(t *testing.T, h http.Handler) RequestFunc {
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
 	transport := agents.NewTransport(agents.TransportConfig{
-		Connect: func(ctx context.Context, _ agents.Target) (net.Conn, error) {
+		Connect: func(ctx context.Context, _ agents.Endpoint) (net.Conn, error) {
 			return listener.Dial(ctx, "tcp", at.String())
 		},
 		IdleTimeout: time.Hour,
 	})
 	t.Cleanup(transport.Close)
 	return func(ctx context.Context, _ int, reserve func(int) bool) error {
-		resp, err := transport.Get(ctx, agents.Target{Node: "node-0", At: at}, wire.ChunksPath, "")
+		resp, err := transport.Get(ctx, agents.Endpoint{Node: "node-0", At: at}, wire.ChunksPath, "")
 		if err != nil {
 			return err
 		}

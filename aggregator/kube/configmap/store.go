@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // The names of the ConfigMaps. The manifests create them empty, because the right to create
@@ -35,7 +35,7 @@ type ConfigMaps interface {
 	Update(ctx context.Context, configMap *core.ConfigMap, opts meta.UpdateOptions) (*core.ConfigMap, error)
 }
 
-// A Store implements [shared.Store].
+// A Store implements [sharedstate.Store].
 type Store struct {
 	configMaps ConfigMaps
 	name, key  string
@@ -53,7 +53,7 @@ func NewState(configMaps ConfigMaps, name string) *Store {
 	return &Store{configMaps: configMaps, name: name, key: stateKey}
 }
 
-// Load implements [shared.Store].
+// Load implements [sharedstate.Store].
 func (s *Store) Load(ctx context.Context) (content []byte, version string, err error) {
 	c, err := s.configMaps.Get(ctx, s.name, meta.GetOptions{})
 	if err != nil {
@@ -63,11 +63,11 @@ func (s *Store) Load(ctx context.Context) (content []byte, version string, err e
 	return c.BinaryData[s.key], c.ResourceVersion, nil
 }
 
-// Save implements [shared.Store].
+// Save implements [sharedstate.Store].
 func (s *Store) Save(ctx context.Context, content []byte, version string) error {
 	c := s.last.Load().DeepCopy()
 	if c == nil || c.ResourceVersion != version {
-		return shared.ErrConflict
+		return sharedstate.ErrConflict
 	}
 	if c.BinaryData == nil {
 		c.BinaryData = map[string][]byte{}
@@ -80,9 +80,9 @@ func (s *Store) Save(ctx context.Context, content []byte, version string) error 
 func (s *Store) classify(err error) error {
 	switch {
 	case apierrors.IsConflict(err):
-		return shared.ErrConflict
+		return sharedstate.ErrConflict
 	case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
-		return fmt.Errorf("%w: %w; apply the manifests of this version, which create the ConfigMap %s and the right to update it", shared.ErrNoStore, err, s.name)
+		return fmt.Errorf("%w: %w; apply the manifests of this version, which create the ConfigMap %s and the right to update it", sharedstate.ErrNoStore, err, s.name)
 	}
 	return err
 }

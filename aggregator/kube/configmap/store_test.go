@@ -9,7 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 )
 
 // A server holds one ConfigMap. If err is set, it fails every request.
@@ -41,7 +41,7 @@ func TestStore(t *testing.T) {
 	if err = errors.Join(err, s.Save(ctx, []byte("first"), version)); err != nil || len(content) > 0 {
 		t.Fatalf("got %q, %v", content, err)
 	}
-	if err := s.Save(ctx, []byte("second"), version); !errors.Is(err, shared.ErrConflict) {
+	if err := s.Save(ctx, []byte("second"), version); !errors.Is(err, sharedstate.ErrConflict) {
 		t.Errorf("a write of an old version returned %v", err)
 	}
 	if content, version, _ = s.Load(ctx); string(content) != "first" || api.stored.Labels["app"] != "rollcall" {
@@ -52,7 +52,7 @@ func TestStore(t *testing.T) {
 		apierrors.NewForbidden(core.Resource("configmaps"), ConfigMap, errors.New("no right")),
 	} {
 		_, _, err := s.Load(ctx)
-		if saved := s.Save(ctx, nil, version); !errors.Is(err, shared.ErrNoStore) || !errors.Is(saved, shared.ErrNoStore) {
+		if saved := s.Save(ctx, nil, version); !errors.Is(err, sharedstate.ErrNoStore) || !errors.Is(saved, sharedstate.ErrNoStore) {
 			t.Errorf("got %v and %v", err, saved)
 		}
 	}

@@ -40,8 +40,8 @@ type Store struct {
 	watcher  *watcher.Watcher
 	interner *interner
 
-	running    atomic.Pointer[index] // nil: not listed yet; replaced by one goroutine at a time
-	placements placements
+	running   atomic.Pointer[index] // nil: not listed yet; replaced by one goroutine at a time
+	locations locations
 }
 
 // New returns a Store, which is empty until [Store.Run]. It registers the store's metrics
@@ -79,7 +79,7 @@ func (s *Store) All(namespace string) iter.Seq[*Pod] { return s.index().all(name
 
 // Namespaces returns the sorted namespaces that have pods in any phase.
 func (s *Store) Namespaces() []string {
-	names := append(slices.Collect(s.index().namespaces()), s.placements.namespaces()...)
+	names := append(slices.Collect(s.index().namespaces()), s.locations.namespaces()...)
 	slices.Sort(names)
 	return slices.Compact(names)
 }

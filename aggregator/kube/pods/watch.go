@@ -58,13 +58,13 @@ func (s watchStore) Set(p *Pod) {
 		return // No stored field has changed, which is usual.
 	}
 	if was != nil && was.Node != p.Node {
-		s.placements.depart(was)
+		s.locations.depart(was)
 	}
 	if p.running {
 		s.running.Store(x.with(p))
-		s.placements.remove(p)
+		s.locations.remove(p)
 	} else {
-		s.placements.set(p)
+		s.locations.set(p)
 		s.running.Store(x.without(p.Namespace, p.Name))
 	}
 }
@@ -76,10 +76,10 @@ func (s watchStore) Delete(p *Pod) {
 		return
 	}
 	if was := s.index().get(p.Namespace, p.Name); was != nil {
-		s.placements.depart(was)
+		s.locations.depart(was)
 		s.running.Store(s.index().without(p.Namespace, p.Name))
 	}
-	s.placements.remove(p)
+	s.locations.remove(p)
 }
 
 func (s watchStore) Replace(list []*Pod) {
@@ -93,7 +93,7 @@ func (s watchStore) Replace(list []*Pod) {
 			others = append(others, p)
 		}
 	}
-	s.placements.restart(others)
+	s.locations.restart(others)
 	if first := s.running.Swap(indexOf(running)) == nil; first {
 		s.log.Info("pods listed by the API server", "pods", len(running), "labelSets", s.interner.count())
 	}

@@ -56,7 +56,7 @@ func (c *cluster) Connect(env app.Env) (app.Connection, error) {
 			Concurrency: maxInFlight / 2, MaxSlow: maxInFlight / 2,
 		},
 		NodesChanged: c.nodes.Changed,
-		Objects:      hardware.SourceFunc(c.nodes.States), Allocatable: c.nodes.Allocatable, Placements: c.pods,
+		Objects:      hardware.SourceFunc(c.nodes.States), Allocatable: c.nodes.Allocatable, PodLocations: c.pods,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			b.Ready.Add("pods", c.pods.Synced)
 			return app.Services{Work: []func(context.Context){c.nodes.Run, c.pods.Run, others.Run}}, nil

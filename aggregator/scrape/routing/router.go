@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// keepFor is how long the trail of an unused selector is kept, in seconds. The groups must still have all that has
+	// keepFor is how long the index of an unused selector is kept, in seconds. The groups must still have all that has
 	// changed since its last use.
 	keepFor = 11 * 60
-	// maxWeight limits all trails to about 25 MiB. New ones may fill only half of it, so that those of rules can grow.
+	// maxWeight limits all indexes to about 25 MiB. New ones may fill only half of it, so that the indexes of rules can grow.
 	maxWeight = 256 << 10
 )
 
@@ -50,15 +50,15 @@ type Router struct {
 	cfg Config
 
 	mu      sync.Mutex
-	trails  map[eval.Selection]*trail
+	indexes map[eval.Selection]*selectorIndex
 	surveys map[Subject]*Survey
-	weight  int   // of all trails
-	expired int64 // when unused trails were last dropped
+	weight  int   // of all indexes
+	expired int64 // when unused indexes were last dropped
 }
 
 // New returns a router that knows only the recent targets.
 func New(cfg Config) *Router {
-	return &Router{cfg: cfg, trails: map[eval.Selection]*trail{}, surveys: map[Subject]*Survey{}}
+	return &Router{cfg: cfg, indexes: map[eval.Selection]*selectorIndex{}, surveys: map[Subject]*Survey{}}
 }
 
 // A Route has the nodes of one operation. The zero Route has all nodes.
@@ -67,7 +67,7 @@ type Route struct {
 	Limited bool
 	Nodes   []string
 
-	// router is nil if the responses would add nothing to the trail of key. They describe the period read.
+	// router is nil if the responses would add nothing to the index of key. They describe the period read.
 	router *Router
 	key    eval.Selection
 	read   period.Period
@@ -92,20 +92,20 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	route := Route{key: o.Selection(), read: o.Period(), most: most}
 	route.read.To = min(route.read.To, recent.To)
 	route.read.From = min(route.read.From, route.read.To-1)
-	find := func(t *trail) {
+	find := func(x *selectorIndex) {
 		for _, g := range m.likely {
-			t.addTargets(r.cfg.Groups.NodesOf(g), now)
+			x.addTargets(r.cfg.Groups.NodesOf(g), now)
 		}
 		for _, g := range m.unlikely {
-			t.addTargets(r.cfg.Groups.EndsOf(g), now)
+			x.addTargets(r.cfg.Groups.EndsOf(g), now)
 		}
-		t.known = t.known.Union(period.Set{recent})
-		route.Nodes, route.Limited = t.nodesIn(route.read)
+		x.known = x.known.Union(period.Set{recent})
+		route.Nodes, route.Limited = x.nodesIn(route.read)
 	}
 	if route.read.From >= recent.From {
-		find(newTrail())
+		find(newSelectorIndex())
 	} else {
-		r.withTrail(route.key, find)
+		r.withIndex(route.key, find)
 		if o.ReportsUnmatched() {
 			route.router = r
 		}
@@ -122,45 +122,45 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 // series.
 func (r *Route) Learn(concerned []string) {
 	if r.router != nil && len(concerned) <= r.most {
-		r.router.withTrail(r.key, func(t *trail) { t.addResponses(r.read, concerned) })
+		r.router.withIndex(r.key, func(x *selectorIndex) { x.addResponses(r.read, concerned) })
 	}
 }
 
-// withTrail calls use with the trail of a selector, which may be new.
-func (r *Router) withTrail(key eval.Selection, use func(*trail)) {
+// withIndex calls use with the index of a selector, which may be new.
+func (r *Router) withIndex(key eval.Selection, use func(*selectorIndex)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now().Unix()
 	r.expire(now)
-	t := r.trails[key]
+	x := r.indexes[key]
 	limit := maxWeight
-	if t == nil {
-		t = newTrail()
+	if x == nil {
+		x = newSelectorIndex()
 		limit /= 2
 	} else {
-		r.weight -= t.weight()
-		delete(r.trails, key)
+		r.weight -= x.weight()
+		delete(r.indexes, key)
 	}
-	use(t)
-	t.used = now
-	if r.weight+t.weight() <= limit {
-		r.weight += t.weight()
-		r.trails[key] = t
+	use(x)
+	x.used = now
+	if r.weight+x.weight() <= limit {
+		r.weight += x.weight()
+		r.indexes[key] = x
 	}
 }
 
-// expire drops the unused trails, the old surveys, and the nodes whose series have expired, once a minute. The caller holds r.mu.
+// expire drops the unused indexes, the old surveys, and the nodes whose series have expired, once a minute. The caller holds r.mu.
 func (r *Router) expire(now int64) {
 	if now-r.expired < 60 {
 		return
 	}
 	r.expired = now
-	maps.DeleteFunc(r.trails, func(_ eval.Selection, t *trail) bool { return now-t.used > keepFor })
+	maps.DeleteFunc(r.indexes, func(_ eval.Selection, x *selectorIndex) bool { return now-x.used > keepFor })
 	maps.DeleteFunc(r.surveys, func(_ Subject, s *Survey) bool { return now-s.period.To > keepFor })
 	oldest := now - 2*int64(r.cfg.Retention()/time.Second) // Blocks expire late.
 	r.weight = 0
-	for _, t := range r.trails {
-		t.dropBefore(oldest)
-		r.weight += t.weight()
+	for _, x := range r.indexes {
+		x.dropBefore(oldest)
+		r.weight += x.weight()
 	}
 }

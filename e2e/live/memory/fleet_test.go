@@ -21,7 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -46,7 +46,7 @@ type fleet struct {
 	agentFlags []string
 	histories  []*history
 	agents     map[string]*agent // of the current nodes
-	register   shared.Memory
+	register   sharedstate.Memory
 	// stop stops the aggregator. It is nil until the first one has started.
 	stop func()
 }

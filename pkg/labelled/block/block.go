@@ -20,14 +20,14 @@ func invalid(why string) error { return fmt.Errorf("%w: %s", ErrInvalid, why) }
 // A Block reads an encoded block, which it does not trust. It verifies each part that it reads. Errors other
 // than those of its input wrap [ErrFormat] or [ErrInvalid].
 type Block struct {
-	// Outline is complete after the first call of Select.
-	Outline
+	// Meta is complete after the first call of Select.
+	Meta
 	in io.ReaderAt
 }
 
 // Open reads the head of a block of that size, in bytes.
 func Open(in io.ReaderAt, size int64) (*Block, error) {
-	b := &Block{in: in, Outline: Outline{size: size}}
+	b := &Block{in: in, Meta: Meta{size: size}}
 	parts := partReader{in: in, size: size}
 	first, err := parts.read(0, 1)
 	if err != nil {

@@ -25,12 +25,12 @@ const maxPasses = 8
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
-	if n.usesDigests(o) {
-		all, err := n.readDigested(ctx, o, ended)
+	if n.usesRollups(o) {
+		all, err := n.readRollups(ctx, o, ended)
 		if err == nil {
 			return newAggregation(o, yield).runOn(all)
 		}
-		if !errors.Is(err, errTooManyDigests) {
+		if !errors.Is(err, errTooManyRollups) {
 			return err
 		}
 	}

@@ -32,8 +32,8 @@ type Node struct {
 	Copy bool
 	// Partial is set if Sources has only the result of [Operation.Inputs].
 	Partial bool
-	// Digests, if not nil, lets operations with long windows reuse the work of earlier ones.
-	Digests *Digests
+	// Rollups, if not nil, lets operations with long windows reuse the work of earlier ones.
+	Rollups *Rollups
 	// Progress, if not nil, is called for each series that is read.
 	Progress func()
 
@@ -60,8 +60,8 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if err != nil {
 		return Report{}, err
 	}
-	if n.Digests != nil {
-		n.Digests.expire()
+	if n.Rollups != nil {
+		n.Rollups.expire()
 	}
 	n = n.withStoredReach(report.Collections)
 	n.vacancies = overlapping(bounded(r.Vacancies), r.Period(n.Resolution))

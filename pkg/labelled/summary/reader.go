@@ -37,7 +37,7 @@ type Reader struct {
 }
 
 // Collections implements [labelled.Reader]. It returns none, because each response of an agent reports the
-// gaps of the summary; see [query.Silence].
+// gaps of the summary; see [query.SampleGaps].
 func (*Reader) Collections(context.Context, period.Period) ([]labelled.Collection, error) {
 	return nil, nil
 }

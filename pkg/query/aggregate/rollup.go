@@ -1,0 +1,88 @@
+package aggregate
+
+// A Rollup is all that most functions need of some consecutive points. The zero Rollup has none.
+type Rollup struct {
+	first, last            Point
+	count, changes, resets int32
+	sum, min, max          float64
+	// dropped is the sum of a counter's values before its resets.
+	dropped float64
+}
+
+// RollupOf returns the rollup of some points, which must be sorted by time. It ignores stale markers.
+func RollupOf(points []Point) (d Rollup) {
+	var sum total
+	for _, p := range points {
+		if !p.IsStale() {
+			d.Append(&Rollup{first: p, last: p, count: 1, min: p.V, max: p.V})
+			sum.add(p.V)
+		}
+	}
+	d.sum = sum.value()
+	return d
+}
+
+// Append adds later points.
+func (d *Rollup) Append(later *Rollup) {
+	if later.count == 0 {
+		return
+	}
+	if d.count == 0 {
+		*d = *later
+		return
+	}
+	if isChange(d.last.V, later.first.V) {
+		d.changes++
+	}
+	if later.first.V < d.last.V {
+		d.resets++
+		d.dropped += d.last.V
+	}
+	d.last = later.last
+	d.count += later.count
+	d.changes += later.changes
+	d.resets += later.resets
+	d.sum += later.sum
+	d.min = Min.Combine(d.min, later.min)
+	d.max = Max.Combine(d.max, later.max)
+	d.dropped += later.dropped
+}
+
+// SupportsRollups reports whether [Rollup.Value] supports the function.
+func (f Function) SupportsRollups() bool {
+	_, ok := (&Rollup{count: 2}).Value(f, 0, 1)
+	return ok
+}
+
+// Value returns the value of a function, if the rollup has all points in the window (from, to], in Unix milliseconds.
+func (d *Rollup) Value(f Function, from, to int64) (_ float64, ok bool) {
+	ends := extent{first: d.first, last: d.last, count: int(d.count), from: from, to: to}
+	grown := d.last.V - d.first.V
+	switch f {
+	case "rate":
+		return ends.extrapolate(grown+d.dropped, true) / (float64(to-from) / 1000), d.count > 1
+	case "increase":
+		return ends.extrapolate(grown+d.dropped, true), d.count > 1
+	case "delta":
+		return ends.extrapolate(grown, false), d.count > 1
+	case "last_over_time":
+		return d.last.V, d.count > 0
+	case "avg_over_time":
+		return d.sum / float64(d.count), d.count > 0
+	case "sum_over_time":
+		return d.sum, d.count > 0
+	case "min_over_time":
+		return d.min, d.count > 0
+	case "max_over_time":
+		return d.max, d.count > 0
+	case "count_over_time":
+		return float64(d.count), d.count > 0
+	case "present_over_time":
+		return 1, d.count > 0
+	case "changes":
+		return float64(d.changes), d.count > 0
+	case "resets":
+		return float64(d.resets), d.count > 0
+	}
+	return 0, false
+}

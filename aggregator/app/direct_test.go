@@ -79,6 +79,8 @@ func (*agentless) Get(namespace, name string) (*pods.Pod, bool) {
 	return &pods.Pod{Namespace: namespace, Name: name, UID: "uid", Node: strings.TrimPrefix(name, "on-"), Containers: "app"}, true
 }
 
+func (*agentless) KnownSince(int64) bool { return true }
+
 // RuleOut implements [fleet.PodLocations]. The namespace shop runs on all nodes, and batch has run on the node b.
 func (*agentless) RuleOut(nodes map[string]int64, matches func(string) bool) {
 	if matches("shop") {

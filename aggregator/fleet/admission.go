@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -36,9 +37,9 @@ type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error
 // or the admission leaks. Allocate the state of the nodes after admit returns, so that a query that waits or is
 // refused takes little memory.
 func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout time.Duration) (runFunc, error) {
-	if m := memberOf(ctx); m != nil && nodes > 0 { // Batches have their own shares.
+	if batch.Contains(ctx) && nodes > 0 { // Batches have their own shares.
 		return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
-			return f.runInBatch(ctx, m, all, attempt)
+			return f.runInBatch(ctx, all, attempt)
 		}, nil
 	}
 	q, err := begin(ctx, nodes, timeout)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -47,7 +48,7 @@ func TestFullQueueRefusesOnlyItsOwnQueries(t *testing.T) {
 		t.Errorf("a long query: %v", err)
 	}
 	inBatch := errors.New("it has not run")
-	RunBatch(t.Context(), []Member{{Run: func(ctx context.Context) { inBatch = selectNodes(ctx, s) }}})
+	batch.Run(t.Context(), []batch.Query{{Run: func(ctx context.Context) { inBatch = selectNodes(ctx, s) }}})
 	if inBatch != nil {
 		t.Errorf("a query of a batch: %v", inBatch)
 	}

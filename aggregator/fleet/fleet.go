@@ -11,7 +11,7 @@
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
 // The operations on series of several queries share one request to each node, if they are in a batch or arrive together;
-// see [RunBatch] and [Coalesced].
+// see [batch.Run] and [Coalesced].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.
@@ -72,6 +72,8 @@ type PodLocations interface {
 	// RuleOut is given nodes, each with a time in Unix seconds. It deletes every node on which a
 	// pod of a matching namespace may have run at or after that time.
 	RuleOut(nodes map[string]int64, matches func(namespace string) bool)
+	// KnownSince reports whether all locations from a time until now are known. Otherwise RuleOut deletes any node with that time.
+	KnownSince(from int64) bool
 }
 
 // An Inventory lists the nodes of the retention period, and the agents that have their history.

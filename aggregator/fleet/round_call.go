@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -19,15 +20,15 @@ var errInterrupted = errors.New("the response of a node could not be merged")
 
 // runSeries runs a merging of series, in a round with other queries if possible.
 func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]coverage.Coverage, error) {
-	member := memberOf(ctx)
-	if r.logs != nil || member == nil && !isCoalesced(ctx) {
+	mayShare := batch.Contains(ctx) || isCoalesced(ctx)
+	if !mayShare || r.logs != nil {
 		return m.run(ctx, r.send)
 	}
 	switch c := newCall(ctx, r, m); {
 	case !c.gainsFromRound():
 		return m.run(ctx, r.send)
-	case member != nil:
-		return member.share(c)
+	case batch.Contains(ctx):
+		return f.shareInBatch(c)
 	default:
 		return f.coalescer.share(c)
 	}
@@ -70,7 +71,9 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 // gainsFromRound reports whether the requests may be much of the call's cost. For a long period, that holds only for scraped
 // series, which most nodes lack.
 func (c *call) gainsFromRound() bool {
-	return c.nodePeriods > 0 && c.weight <= maxCallWeight && (wire.LengthOf(c.period) == wire.Short || c.scrapes != nil)
+	fits := c.nodePeriods > 0 && c.weight <= maxCallWeight
+	isCheap := wire.LengthOf(c.period) == wire.Short || c.scrapes != nil
+	return fits && isCheap
 }
 
 // update changes the call's state, unless it has failed or ended.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -94,14 +95,14 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 // wantCountsInBatch runs three equal queries as a batch, and expects a result from each node.
 func wantCountsInBatch(t *testing.T, f *Fleet, size int) {
 	t.Helper()
-	rule := Member{Run: func(ctx context.Context) {
+	rule := batch.Query{Run: func(ctx context.Context) {
 		m := eval.NewMerger(counting(), 1)
 		outcomes, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{m}, time.Minute)
 		if err != nil || outcomes[0].Coverage.Answered != size || int(counted(m)) != 3*size {
 			t.Errorf("got %v series, %v; want three from each of %d nodes", counted(m), err, size)
 		}
 	}}
-	RunBatch(t.Context(), []Member{rule, rule, rule})
+	batch.Run(t.Context(), []batch.Query{rule, rule, rule})
 }
 
 // serialFleet returns a fleet that sends one request at a time.

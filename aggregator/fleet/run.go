@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/replicas"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -163,7 +164,7 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFun
 			r.ahead = ahead
 		}
 	}
-	readPlan := agents.ReadPlan{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: isInBatch(ctx)}
+	readPlan := agents.ReadPlan{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: batch.Contains(ctx)}
 	err := attempt(ctx, i, f.Via(readPlan), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)

@@ -68,8 +68,8 @@ type seriesOperation struct {
 	whole, sent eval.Operation
 	encoded     []byte // the JSON of sent
 	filter      eval.Filter
-	merger      *eval.Merger
-	// survey, if not nil, receives the records instead.
+	// Either merger or survey receives the records. The other is nil.
+	merger *eval.Merger
 	survey *routing.Survey
 	// leftOut describes what the caller may not see.
 	leftOut []string
@@ -128,7 +128,9 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration
 	}
 	covered, err := f.runSeries(ctx, r, m)
 	for _, o := range r.operations {
-		err = cmp.Or(o.merger.Err(), err)
+		if o.merger != nil {
+			err = cmp.Or(o.merger.Err(), err)
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -2,7 +2,9 @@ package fleet
 
 import (
 	"context"
+	"sync/atomic"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -13,21 +15,10 @@ func (f *Fleet) route(ctx context.Context, o *eval.Operation) (routing.Route, er
 	size := len(f.Expected.Nodes())
 	route, err := f.Router.Route(ctx, o, size)
 	subject, helps := route.Subject(o)
-	m := memberOf(ctx)
-	if err != nil || !helps || m == nil || query.CallerOf(m.unconfined()) != nil { // The survey of a caller might lack the namespaces of others.
+	if err != nil || !helps || !maySurvey(ctx) {
 		return route, err
 	}
-	survey := OncePerBatch(ctx, subject, func() *routing.Survey {
-		if kept := f.Router.Survey(subject); kept != nil || !m.maySurvey() {
-			return kept
-		}
-		survey := routing.NewSurvey(subject)
-		if f.runSurvey(m.unconfined(), survey) != nil {
-			return nil
-		}
-		f.Router.KeepSurvey(subject, survey)
-		return survey
-	})
+	survey := f.sharedSurvey(ctx, subject)
 	if survey == nil {
 		return route, nil
 	}
@@ -35,18 +26,41 @@ func (f *Fleet) route(ctx context.Context, o *eval.Operation) (routing.Route, er
 	return f.Router.Route(ctx, o, size)
 }
 
+// maySurvey reports whether ctx belongs to a batch that may read all namespaces. The survey of a caller might lack the
+// namespaces of others.
+func maySurvey(ctx context.Context) bool {
+	return batch.Contains(ctx) && query.CallerOf(batch.Unconfined(ctx)) == nil
+}
+
+// sharedSurvey returns the survey of a subject, which the queries of a batch share, or nil.
+func (f *Fleet) sharedSurvey(ctx context.Context, subject routing.Subject) *routing.Survey {
+	survey, _ := batch.Share(ctx, subject, func() (*routing.Survey, error) {
+		if kept := f.Router.Survey(subject); kept != nil || !chargeSurvey(ctx) {
+			return kept, nil
+		}
+		survey := routing.NewSurvey(subject)
+		if err := f.runSurvey(batch.Unconfined(ctx), survey); err != nil {
+			return nil, err
+		}
+		f.Router.KeepSurvey(subject, survey)
+		return survey, nil
+	})
+	return survey // After an error, the operation goes to all nodes.
+}
+
 // maxTenantSurveys limits the surveys that a tenant starts in a batch, because they read all namespaces.
 const maxTenantSurveys = 8
 
-// maySurvey locks the batch, and counts a survey if the member may start one.
-func (m *member) maySurvey() bool {
-	m.batch.mu.Lock()
-	defer m.batch.mu.Unlock()
-	m.batch.surveys[m.tenant]++
-	return m.tenant == "" || m.batch.surveys[m.tenant] <= maxTenantSurveys
+// A surveyCount counts the surveys that a tenant has started in a batch.
+type surveyCount struct{ atomic.Int32 }
+
+// chargeSurvey counts a survey, and reports whether the query of ctx may start it.
+func chargeSurvey(ctx context.Context) bool {
+	tenant := batch.Tenant(ctx)
+	return tenant == "" || batch.Value[surveyCount](ctx, tenant).Add(1) <= maxTenantSurveys
 }
 
-// runSurvey adds the responses of all nodes to a survey. ctx is that of a member.
+// runSurvey adds the responses of all nodes to a survey. ctx belongs to a query in a batch.
 func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	o, err := f.Scoped(query.Policy{Anonymous: true}).scopeSeries(ctx, survey.Operation(), 1)
 	if err != nil {
@@ -54,13 +68,12 @@ func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	}
 	o.route = routing.Route{}
 	o.survey = survey
-	o.merger = eval.NewMerger(o.whole, 0) // It stays empty.
 	run := seriesRun{operations: []*seriesOperation{&o}}
 	run.scrapes = f.readScrapes(run.operations)
 	if err := run.encode(); err != nil {
 		return err
 	}
-	if _, err := run.execute(ctx, f, memberOf(ctx).batch.roundTimeout); err != nil {
+	if _, err := run.execute(ctx, f, roundTimeoutOf(ctx)); err != nil {
 		return err
 	}
 	survey.AddUnknown(o.concerned)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -41,12 +42,15 @@ func (r *statesRun) ruleOut(ctx context.Context, candidates map[string]int64) fu
 	known := maps.Clone(candidates)
 	ruledOut := r.fleet.ranNoPod(known, r.matches)
 	precedesPodLocations := len(known) == 0 && len(candidates) > 0
-	m := memberOf(ctx)
-	if !precedesPodLocations || m == nil || query.IsLong(period.Period{From: r.elapsed.From, To: time.Now().Unix()}) ||
-		!slices.Equal(r.query.Kinds, []state.Kind{state.KindPod}) {
+	if !precedesPodLocations || !maySurvey(ctx) {
 		return ruledOut
 	}
-	survey := r.fleet.podSurveyFrom(m.unconfined(), r.elapsed.From)
+	readsOnlyPods := slices.Equal(r.query.Kinds, []state.Kind{state.KindPod})
+	isLong := query.IsLong(period.Period{From: r.elapsed.From, To: time.Now().Unix()})
+	if !readsOnlyPods || isLong {
+		return ruledOut
+	}
+	survey := r.fleet.podSurveyFrom(batch.Unconfined(ctx), r.elapsed.From)
 	if survey == nil {
 		return ruledOut
 	}
@@ -76,7 +80,7 @@ func (s *podSurvey) advance(since map[string]int64, matches func(namespace strin
 // podSurveyFrom returns a recent survey that begins by some time, or nil.
 func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	now := time.Now().Unix()
-	if query.CallerOf(ctx) != nil || !f.hasPodLocationsSince(now) { // A caller's survey might lack the namespaces of others.
+	if !f.hasPodLocationsSince(now) {
 		return nil
 	}
 	if kept := f.keptPodSurvey(from); kept != nil {
@@ -86,17 +90,18 @@ func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	if now-from > int64(length) {
 		length = longPodSurvey
 	}
-	return OncePerBatch(ctx, length, func() *podSurvey {
+	survey, _ := batch.Share(ctx, length, func() (*podSurvey, error) {
 		survey, err := f.surveyPods(ctx, period.Period{From: now - int64(length), To: now})
 		if err != nil {
-			return nil
+			return nil, err
 		}
 		mostResponded := len(survey.wholeSince) > len(f.Expected.Nodes())*9/10
 		if mostResponded && f.keptPodSurvey(survey.period.From) == nil {
 			f.lastPodSurvey.Store(survey)
 		}
-		return survey
+		return survey, nil
 	})
+	return survey // After an error, no node is ruled out.
 }
 
 // keptPodSurvey returns the last survey if it begins by some time and the pod locations continue it, or nil.
@@ -113,11 +118,10 @@ func (f *Fleet) keptPodSurvey(from int64) *podSurvey {
 
 // hasPodLocationsSince reports whether the pod locations can rule out any node from some time on.
 func (f *Fleet) hasPodLocationsSince(from int64) bool {
-	noNamespace := func(string) bool { return false }
-	return f.ranNoPod(map[string]int64{"": from}, noNamespace)("")
+	return f.PodLocations != nil && f.PodLocations.KnownSince(from)
 }
 
-// surveyPods queries all nodes. ctx is that of a member.
+// surveyPods queries all nodes. ctx belongs to a query in a batch.
 func (f *Fleet) surveyPods(ctx context.Context, p period.Period) (*podSurvey, error) {
 	s := &podSurvey{period: p, nodes: map[string][]string{}, wholeSince: map[string]int64{}}
 	op := &kubemetrics.Select{Label: model.NamespaceLabel}
@@ -129,7 +133,7 @@ func (f *Fleet) surveyPods(ctx context.Context, p period.Period) (*podSurvey, er
 		s.nodes[namespace] = append(s.nodes[namespace], node)
 		return err
 	}
-	timeout := memberOf(ctx).batch.roundTimeout
+	timeout := roundTimeoutOf(ctx)
 	covered, err := f.Scoped(query.Policy{Anonymous: true}).States(ctx, states.Query{Filter: op.Filter(p), Select: op}, timeout, add)
 	if err != nil {
 		return nil, err

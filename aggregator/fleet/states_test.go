@@ -128,6 +128,8 @@ type onlyOn string
 
 func (node onlyOn) RuleOut(nodes map[string]int64, _ func(string) bool) { delete(nodes, string(node)) }
 
+func (onlyOn) KnownSince(int64) bool { return true }
+
 func TestStatesOfThePastAreReadAtAgents(t *testing.T) {
 	for namespace, want := range map[string]string{"": "a b c", "shop": "a b"} {
 		synctest.Test(t, func(t *testing.T) {

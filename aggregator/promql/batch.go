@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -37,35 +37,35 @@ type BatchResult struct {
 }
 
 // Batch evaluates instant queries, and returns their results in order. The queries share one request to
-// each node; see [fleet.RunBatch]. Equal queries are evaluated once.
+// each node; see [batch.Run]. Equal queries are evaluated once.
 //
 // A query fails alone. Missing nodes never fail it, whatever [Config.Partial] is, and the coverage of its
 // result names them. Queries with a namespace start last, in turns by namespace, and have lower limits on samples and time.
 func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	outcomes := map[Query]*BatchResult{}
 	rules := e.Recordings()
-	var trusted, confined []fleet.Member
+	var trusted, confined []batch.Query
 	for _, q := range queries {
 		if outcomes[q] != nil {
 			continue
 		}
 		outcome := new(BatchResult)
 		outcomes[q] = outcome
-		m := fleet.Member{Run: func(ctx context.Context) {
+		scheduled := batch.Query{Run: func(ctx context.Context) {
 			outcome.Err = obs.Guard(e.log, func() (err error) {
 				outcome.Result, err = e.evaluateInBatch(ctx, q, rules)
 				return err
 			})
 		}}
 		if q.Namespace == "" {
-			trusted = append(trusted, m)
+			trusted = append(trusted, scheduled)
 		} else {
-			m.Timeout = e.cfg.Timeout
-			m.Tenant = q.Namespace
-			confined = append(confined, m)
+			scheduled.Timeout = e.cfg.Timeout
+			scheduled.Tenant = q.Namespace
+			confined = append(confined, scheduled)
 		}
 	}
-	fleet.RunBatch(ctx, append(trusted, inTurns(confined)...))
+	batch.Run(ctx, append(trusted, inTurns(confined)...))
 	results := make([]BatchResult, len(queries))
 	for i, q := range queries {
 		results[i] = *outcomes[q]
@@ -73,11 +73,11 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	return results
 }
 
-// inTurns returns the first member of each tenant, then the second of each, and so on.
-func inTurns(members []fleet.Member) []fleet.Member {
-	var turns [][]fleet.Member
+// inTurns returns the first query of each tenant, then the second of each, and so on.
+func inTurns(queries []batch.Query) []batch.Query {
+	var turns [][]batch.Query
 	counts := map[string]int{}
-	for _, m := range members {
+	for _, m := range queries {
 		turn := counts[m.Tenant]
 		counts[m.Tenant]++
 		if turn == len(turns) {
@@ -102,7 +102,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recordi
 	}
 	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules.For(q.Namespace), NoMachines: q.NoMachines, inBatch: true})
 	cause := context.Cause(ctx)
-	if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
+	if _, slow := errors.AsType[*batch.SlowError](cause); slow || errors.Is(cause, batch.ErrTenantTime) {
 		return nil, cause
 	}
 	if err != nil {

@@ -3,16 +3,16 @@ package promql
 import (
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 )
 
 func TestTenantsTakeTurns(t *testing.T) {
-	var members []fleet.Member
+	var queries []batch.Query
 	for _, tenant := range "aaabcc" {
-		members = append(members, fleet.Member{Tenant: string(tenant)})
+		queries = append(queries, batch.Query{Tenant: string(tenant)})
 	}
 	got := ""
-	for _, m := range inTurns(members) {
+	for _, m := range inTurns(queries) {
 		got += m.Tenant
 	}
 	if want := "abcaca"; got != want {

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/limits"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
@@ -42,7 +42,7 @@ type evaluation struct {
 	// fetchers has one function for all equal selectors of recorded series.
 	fetchers map[recordedSelection]fetchFunc
 	reserved int64 // bytes reserved for the engine
-	fetches  *fleet.Group
+	fetches  *batch.Group
 	// abort stops the engine and the fetches with an error.
 	abort context.CancelCauseFunc
 }
@@ -52,7 +52,7 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
 	e.preparePlans(ctx)
-	e.fetches = fleet.NewGroup(ctx, maxFetches)
+	e.fetches = batch.NewGroup(ctx, maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets = map[parser.Expr]*seriesset.Set{}
 	e.fetchers = map[recordedSelection]fetchFunc{}
@@ -146,7 +146,7 @@ func (e *evaluation) fetcher(ctx context.Context, ms model.Matchers, hints *stor
 	}
 	key := recordedSelection{fmt.Sprint([]*labels.Matcher(ms)), hints.Start, hints.End, hints.Range, needsOnlyTotals(hints)}
 	if e.fetchers[key] == nil {
-		fetched := fleet.Once(ctx, func() error { return e.fetchAll(ctx, ms, hints, own) })
+		fetched := once(ctx, func() error { return e.fetchAll(ctx, ms, hints, own) })
 		e.fetchers[key] = func(_ context.Context, set *seriesset.Set) error {
 			err := fetched()
 			if err == nil && set != own {

@@ -21,11 +21,11 @@ import (
 
 // runSeries runs operations on the nodes, with one request to each.
 func (q *querier) runSeries(ctx context.Context, mergers ...*eval.Merger) (all []eval.Outcome, _ error) {
-	for batch := range slices.Chunk(mergers, eval.MaxOperations) {
+	for some := range slices.Chunk(mergers, eval.MaxOperations) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		outcomes, err := q.fleet.Series(ctx, batch, q.session.opts.Timeout)
+		outcomes, err := q.fleet.Series(ctx, some, q.session.opts.Timeout)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -38,11 +38,12 @@ func (q *querier) sharedUpInput(ctx context.Context, s catalog.Selection, hints 
 		return q.readUpInput(ctx, s, hints, set)
 	}
 	key := upKey{where: s.Where.String(), grant: grant.Key(), start: hints.Start, end: hints.End}
-	input := fleet.OncePerBatch(ctx, key, func() (input *upInput) {
-		input, err = q.readUpInput(ctx, s, hints, set)
-		return input
+	hasRead := false
+	input, err := batch.Share(ctx, key, func() (*upInput, error) {
+		hasRead = true
+		return q.readUpInput(ctx, s, hints, set)
 	})
-	if input == nil && err == nil { // Another query has failed.
+	if err != nil && !hasRead { // Another query has failed.
 		return q.readUpInput(ctx, s, hints, set)
 	}
 	return input, err

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -143,7 +143,7 @@ func (r *recordedRead) runUnits(ctx context.Context, units []unit) error {
 			}
 		}
 	}
-	running := fleet.NewGroup(ctx, workers)
+	running := batch.NewGroup(ctx, workers)
 	for range workers {
 		running.Go(func() {
 			if err := obs.Guard(r.log, work); err != nil {

@@ -3,7 +3,7 @@ package promql
 import (
 	"context"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -22,11 +22,11 @@ func (e *evaluation) preparePlans(ctx context.Context) {
 			pushdowns = append(pushdowns, one)
 		case p.Side != nil: // A left side precedes its right side.
 			one := &side{Side: p.Side, left: e.sides[p.Side.Left]}
-			one.evaluated = fleet.Once(ctx, func() error { return one.evaluate(ctx, e.querier, p.Steps) })
+			one.evaluated = once(ctx, func() error { return one.evaluate(ctx, e.querier, p.Steps) })
 			e.sides[p.Side] = one
 		}
 	}
-	e.awaitPushdowns = fleet.Once(ctx, func() error { return e.runPushdowns(ctx, pushdowns) })
+	e.awaitPushdowns = once(ctx, func() error { return e.runPushdowns(ctx, pushdowns) })
 }
 
 // planned returns the plan of a placeholder selector, or nil for an ordinary selector.
@@ -70,4 +70,10 @@ func (s *Session) planConfig() plan.Config {
 		Resolver: s.evaluator.resolver, Resolution: s.evaluator.cfg.Resolution,
 		Lookback: s.opts.Lookback, DefaultLookback: s.defaultsLookback,
 	}
+}
+
+// once returns a function that calls f the first time, and then returns the same result; see [batch.Once].
+func once(ctx context.Context, f func() error) func() error {
+	var o batch.Once
+	return func() error { return o.Do(ctx, f) }
 }

@@ -101,7 +101,7 @@ func (r *repair) search(ctx context.Context, p *part) (all []*part, _ error) {
 	for i, op := range plan.Divide(p.op, steps) {
 		all = append(all, r.q.newPart(op, p.first+i*steps))
 	}
-	return all, r.q.runBatch(ctx, all)
+	return all, r.q.runParts(ctx, all)
 }
 
 // compute sets the result of a part from the samples of its moved series. Nodes aggregate the others.

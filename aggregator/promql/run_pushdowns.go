@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
@@ -79,7 +80,7 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 	if slices.ContainsFunc(uncached, splitsLong) && q.cfg.hasLongRetention() {
 		ctx = fleet.AsLong(ctx)
 	}
-	if err := q.runBatches(ctx, batchesOf(uncached)); err != nil {
+	if err := q.runRequests(ctx, requestsOf(uncached)); err != nil {
 		return err
 	}
 	for _, p := range uncached {
@@ -105,9 +106,9 @@ func (p *pushdown) split(q *querier) {
 	}
 }
 
-// batchesOf returns the parts that share a request to each node. Those of one pushdown never do, because
+// requestsOf returns the parts that share a request to each node. The parts of one pushdown never do, because
 // the response would have all its steps at once.
-func batchesOf(all []*pushdown) (batches [][]*part) {
+func requestsOf(all []*pushdown) (requests [][]*part) {
 	for i := 0; ; i++ {
 		// Older agents can compute the sources, but only in requests without the summary or scraped series.
 		var ofSummary, ofSources, scraped, joins []*part
@@ -125,27 +126,27 @@ func batchesOf(all []*pushdown) (batches [][]*part) {
 			}
 		}
 		if len(joins)+len(ofSummary)+len(ofSources)+len(scraped) == 0 {
-			return batches
+			return requests
 		}
-		batches = slices.AppendSeq(batches, slices.Chunk(joins, 1))
-		batches = slices.AppendSeq(batches, slices.Chunk(ofSummary, maxFetches))
-		batches = slices.AppendSeq(batches, slices.Chunk(ofSources, maxFetches))
-		batches = slices.AppendSeq(batches, slices.Chunk(scraped, maxFetches))
+		requests = slices.AppendSeq(requests, slices.Chunk(joins, 1))
+		requests = slices.AppendSeq(requests, slices.Chunk(ofSummary, maxFetches))
+		requests = slices.AppendSeq(requests, slices.Chunk(ofSources, maxFetches))
+		requests = slices.AppendSeq(requests, slices.Chunk(scraped, maxFetches))
 	}
 }
 
-// runBatches runs two batches at a time, so that a query of the summary and a source waits for a slow node
+// runRequests runs two requests at a time, so that a query of the summary and a source waits for a slow node
 // only once.
-func (q *querier) runBatches(ctx context.Context, batches [][]*part) error {
-	if len(batches) == 1 {
-		return q.runBatch(ctx, batches[0])
+func (q *querier) runRequests(ctx context.Context, requests [][]*part) error {
+	if len(requests) == 1 {
+		return q.runParts(ctx, requests[0])
 	}
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	running := fleet.NewGroup(ctx, 2)
-	for _, batch := range batches {
+	running := batch.NewGroup(ctx, 2)
+	for _, parts := range requests {
 		running.Go(func() {
-			if err := obs.Guard(q.log, func() error { return q.runBatch(ctx, batch) }); err != nil {
+			if err := obs.Guard(q.log, func() error { return q.runParts(ctx, parts) }); err != nil {
 				abort(err)
 			}
 		})
@@ -154,17 +155,17 @@ func (q *querier) runBatches(ctx context.Context, batches [][]*part) error {
 	return context.Cause(ctx)
 }
 
-// runBatch computes some parts with one request to each node.
-func (q *querier) runBatch(ctx context.Context, batch []*part) error {
-	mergers := make([]*eval.Merger, len(batch))
-	for i, p := range batch {
+// runParts computes some parts with one request to each node.
+func (q *querier) runParts(ctx context.Context, parts []*part) error {
+	mergers := make([]*eval.Merger, len(parts))
+	for i, p := range parts {
 		mergers[i] = p.newMerger(q.cfg.MaxSamples)
 	}
 	outcomes, err := q.runSeries(ctx, mergers...)
 	if err != nil {
 		return err
 	}
-	for i, p := range batch {
+	for i, p := range parts {
 		p.groups = mergers[i].Groups()
 		p.outcome = outcomes[i]
 		if err := p.outcomeMemory.Reserve(p.outcome.Bytes()); err != nil {

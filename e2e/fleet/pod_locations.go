@@ -15,3 +15,6 @@ func (o objects) RuleOut(nodes map[string]int64, matches func(namespace string) 
 		}
 	}
 }
+
+// KnownSince implements [fleet.PodLocations].
+func (objects) KnownSince(int64) bool { return true }

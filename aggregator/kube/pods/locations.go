@@ -129,3 +129,12 @@ func (s *Store) RuleOut(nodes map[string]int64, matches func(namespace string) b
 		}
 	}
 }
+
+// KnownSince reports whether [Store.RuleOut] can keep a node with the given time, in Unix seconds.
+func (s *Store) KnownSince(from int64) bool {
+	listed := s.running.Load() != nil
+	_, failed := s.watcher.State()
+	s.locations.mu.RLock()
+	defer s.locations.mu.RUnlock()
+	return listed && failed == nil && from >= s.locations.since
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -111,7 +112,7 @@ type Backend struct {
 	// Evaluator may read all namespaces. Router and Targets are nil if scraping is off.
 	Evaluator *promql.Evaluator
 	Router    *routing.Router
-	Targets   fleet.TargetHistory
+	Targets   missed.TargetHistory
 	// Routes require a [query.Caller] in each request's context, and return only the data that
 	// this caller may see. Public routes return no data of the cluster, and need no caller.
 	Routes, Public *http.ServeMux

@@ -27,6 +27,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -109,7 +110,7 @@ type Fleet struct {
 	// Direct may be nil.
 	Direct Direct
 	// Targets and Jobs must be set together. Without them, a result of scraped series needs all of every node.
-	Targets TargetHistory
+	Targets missed.TargetHistory
 	Jobs    routing.Jobs
 	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
 	Router *routing.Router

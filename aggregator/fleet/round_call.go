@@ -72,7 +72,7 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 // series, which most nodes lack.
 func (c *call) gainsFromRound() bool {
 	fits := c.nodePeriods > 0 && c.weight <= maxCallWeight
-	isCheap := wire.LengthOf(c.period) == wire.Short || c.scrapes != nil
+	isCheap := wire.LengthOf(c.period) == wire.Short || c.checker != nil
 	return fits && isCheap
 }
 

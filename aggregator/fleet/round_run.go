@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -21,7 +22,7 @@ type roundRun struct {
 	calls []*call
 	// distinct has one of each set of equal operations.
 	distinct []*sharedOperation
-	scrapes  *scrapes // nil unless an operation is checked
+	checker  *missed.Checker // nil unless an operation is checked
 	// nodes and tasks are parallel.
 	nodes []nodeQuery
 	tasks [][]sharedTask
@@ -53,7 +54,7 @@ func newRoundRun(calls []*call, index map[string]int) *roundRun {
 		known = known.withKinds(c.merging.known.kinds)
 		operations = append(operations, c.operations...)
 	}
-	r.scrapes = r.fleet.readScrapes(operations)
+	r.checker = r.fleet.newChecker(operations)
 	for i, c := range calls {
 		for j, p := range c.planned {
 			next := sharedTask{call: uint16(i), operation: uint16(j), distinct: r.number(c.operations[j])}
@@ -120,8 +121,8 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	if len(req.Operations) == 0 {
 		return nil
 	}
-	if r.scrapes != nil && req.ReadsScraped() {
-		outage, omitted := r.scrapes.outage(from)
+	if r.checker != nil && req.ReadsScraped() {
+		outage, omitted := r.checker.Outage(&from.replicas)
 		if len(omitted) > 0 {
 			return nil
 		}
@@ -133,7 +134,8 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 		return nil
 	})
 	if err != nil {
-		if outcome := agents.Outcome(err); isOutage(outcome) || outcome == coverage.Canceled || outcome == coverage.Unauthorized {
+		outcome := agents.Outcome(err)
+		if outcome.SuggestsDown() || outcome == coverage.Canceled || outcome == coverage.Unauthorized {
 			return err
 		}
 		return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -27,7 +28,7 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 	if len(mergers) == 0 {
 		return nil, nil
 	}
-	var run seriesRun
+	run := seriesRun{fleet: s.fleet}
 	var whole eval.Request
 	for _, m := range mergers {
 		o, err := s.scopeSeries(ctx, m.Operation(), len(mergers))
@@ -38,7 +39,7 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 		run.operations = append(run.operations, &o)
 		whole.Operations = append(whole.Operations, o.sent)
 	}
-	run.scrapes = s.fleet.readScrapes(run.operations)
+	run.checker = s.fleet.newChecker(run.operations)
 	if err := cmp.Or(whole.Validate(), run.encode()); err != nil {
 		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
 	}
@@ -49,14 +50,15 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 			return nil, err
 		}
 	}
-	return run.execute(ctx, s.fleet, timeout)
+	return run.execute(ctx, timeout)
 }
 
 // A seriesRun is one call of [Scoped.Series].
 type seriesRun struct {
+	fleet      *Fleet
 	operations []*seriesOperation
-	logs       *statesRun // nil without a join
-	scrapes    *scrapes   // nil unless an operation is checked
+	logs       *statesRun      // nil without a join
+	checker    *missed.Checker // nil unless an operation is checked
 	// stop ends the run after a merger has failed.
 	stop context.CancelFunc
 }
@@ -119,14 +121,14 @@ func (r *seriesRun) encode() (err error) {
 	return nil
 }
 
-func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration) ([]eval.Outcome, error) {
+func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) ([]eval.Outcome, error) {
 	ctx, r.stop = context.WithCancel(ctx)
 	defer r.stop()
-	m, err := f.planMerging(ctx, r.toMerge(ctx), timeout)
+	m, err := r.fleet.planMerging(ctx, r.toMerge(ctx), timeout)
 	if err != nil {
 		return nil, err
 	}
-	covered, err := f.runSeries(ctx, r, m)
+	covered, err := r.fleet.runSeries(ctx, r, m)
 	for _, o := range r.operations {
 		if o.merger != nil {
 			err = cmp.Or(o.merger.Err(), err)
@@ -167,7 +169,7 @@ func (r *seriesRun) toMerge(ctx context.Context) []operation {
 		}
 		if o.sent.Checked {
 			op.narrow = func(c *coverage.Coverage, from *nodeQuery) error { return r.narrowScraped(ctx, i, c, from) }
-			op.unplanned = r.scrapes.nodesOn(&o.route)
+			op.unplanned = r.checker.NodesOn(&o.route)
 		}
 	}
 	if r.logs != nil {
@@ -184,8 +186,8 @@ func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks
 	for _, t := range tasks {
 		indexes[t.operation] = r.operations[t.operation].appendTo(req)
 	}
-	if r.scrapes != nil && req.ReadsScraped() {
-		req.Outage, _ = r.scrapes.outage(from)
+	if r.checker != nil && req.ReadsScraped() {
+		req.Outage, _ = r.checker.Outage(&from.replicas)
 	}
 	var tail agents.Tail
 	if r.logs != nil {

@@ -68,12 +68,12 @@ func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	}
 	o.route = routing.Route{}
 	o.survey = survey
-	run := seriesRun{operations: []*seriesOperation{&o}}
-	run.scrapes = f.readScrapes(run.operations)
+	run := seriesRun{fleet: f, operations: []*seriesOperation{&o}}
+	run.checker = f.newChecker(run.operations)
 	if err := run.encode(); err != nil {
 		return err
 	}
-	if _, err := run.execute(ctx, f, roundTimeoutOf(ctx)); err != nil {
+	if _, err := run.execute(ctx, roundTimeoutOf(ctx)); err != nil {
 		return err
 	}
 	survey.AddUnknown(o.concerned)

@@ -4,64 +4,56 @@ import (
 	"context"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
+
+// newChecker returns a checker for the operations with [eval.Operation.Checked], or nil if there are none.
+func (f *Fleet) newChecker(all []*seriesOperation) *missed.Checker {
+	var checked []*eval.Operation
+	for _, o := range all {
+		if o.whole.Checked {
+			checked = append(checked, &o.whole)
+		}
+	}
+	if len(checked) == 0 {
+		return nil
+	}
+	return missed.NewChecker(missed.Config{History: f.Targets, Jobs: f.Jobs, Resolution: f.Resolution, Retention: f.Retention()}, checked)
+}
 
 // narrowScraped implements [operation.narrow] for an operation with [eval.Operation.Checked]. It adds the zeros
 // of a node that is down and that no agent has delivered.
 func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverage.Coverage, from *nodeQuery) error {
 	o := r.operations[operation]
-	lacksData := len(c.Missing)+len(c.Lost) > 0
-	if err := r.narrowToTargets(ctx, operation, c, from); err != nil {
-		return err
+	lacksData := len(c.Missing) > 0 || len(c.Lost) > 0
+	if len(c.Missing) > 0 {
+		o.outcome.Provisional = true
 	}
+	found := r.checker.Narrow(c, &o.whole, &from.replicas, from.replyTo(operation))
+	o.outcome.Coarse = o.outcome.Coarse || found.Coarse
 	reply := from.delivered()
-	mayHaveSeries := reply == nil || o.survey == nil && !reply.isUnmatched(operation)
-	if lacksData || len(c.Uncollected) > 0 || mayHaveSeries || r.scrapes.concerns(&o.whole, from.node) {
+	mayHaveSeries := reply == nil || (o.survey == nil && !reply.isUnmatched(operation))
+	mayLackSeries := lacksData || len(c.Uncollected) > 0
+	if mayHaveSeries || mayLackSeries || r.checker.Concerns(&o.whole, from.node) {
 		o.concerned = append(o.concerned, from.node)
 	}
-	return nil
+	return r.addZeros(ctx, o, found.Zeros)
+}
+
+// replyTo describes how the node has responded to an operation.
+func (r *nodeQuery) replyTo(operation int) missed.Reply {
+	reply := r.delivered()
+	if reply == nil {
+		return missed.Reply{Interrupted: r.merged}
+	}
+	return missed.Reply{Delivered: true, Report: reply.Scrapes, Index: reply.indexes[operation]}
 }
 
 // isUnmatched reports whether the node has shown that it has no series of an operation.
 func (r *seriesReply) isUnmatched(operation int) bool {
 	return r.Scrapes != nil && slices.Contains(r.Scrapes.Unmatched, r.indexes[operation])
-}
-
-// narrowToTargets narrows the coverage of one node; see [nodeScrapes].
-func (r *seriesRun) narrowToTargets(ctx context.Context, operation int, c *coverage.Coverage, from *nodeQuery) error {
-	if len(c.Missing) > 0 {
-		r.operations[operation].outcome.Provisional = true
-	}
-	n := nodeScrapes{scrapes: r.scrapes, operation: &r.operations[operation].whole, from: from, covered: c}
-	reply := from.delivered()
-	outage, omitted := r.scrapes.outage(from)
-	n.withoutZeros = omitted
-	switch {
-	case reply == nil:
-		n.gaps = period.Set{{To: eval.Forever}}
-		if responds := from.merged || len(c.Missing) > 0 && !isOutage(c.Missing[0].Outcome); responds {
-			outage = eval.Outage{}
-		}
-		outage.Backdate(from.replicas.Recorded(period.Period{To: eval.Forever}))
-		n.down = outage.Down
-		n.narrow(nil)
-		return r.addZeros(ctx, r.operations[operation], outage)
-	case reply.Scrapes == nil: // The agent is of ddd9cfb.
-		n.addRefused()
-	default:
-		n.report = reply.Scrapes
-		n.gaps = reply.Scrapes.Gaps
-		n.down = reply.Scrapes.Down
-		misses := reply.Scrapes.Misses[reply.indexes[operation]]
-		n.narrow(misses)
-		if slices.ContainsFunc(misses, func(m eval.Miss) bool { return m.Coarse }) {
-			r.operations[operation].outcome.Coarse = true
-		}
-	}
-	return nil
 }
 
 // addZeros runs an operation on a node without any series, for the zeros of its outage.
@@ -70,7 +62,7 @@ func (r *seriesRun) addZeros(ctx context.Context, o *seriesOperation, outage eva
 		return nil
 	}
 	var records [][]byte
-	empty := eval.Node{Resolution: r.scrapes.fleet.Resolution, Copy: true}
+	empty := eval.Node{Resolution: r.fleet.Resolution, Copy: true}
 	request := eval.Request{Operations: []eval.Operation{o.sent}, Outage: outage}
 	report, err := empty.Run(ctx, &request, func(_ int, record []byte) error {
 		records = append(records, slices.Clone(record))

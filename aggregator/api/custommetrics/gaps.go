@@ -3,7 +3,7 @@ package custommetrics
 import (
 	"fmt"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -40,7 +40,7 @@ func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
 		case a.Target.Pod != "" && a.Target.Namespace == r.namespace:
 			all = append(all, gap{pod: a.Target.Pod, why: fmt.Sprintf("scrapes of the pod %s are missing: %s", a.Target.Pod, a.Reason())})
 		default:
-			all = append(all, gap{node: a.Node, isForeign: a.Why == fleet.WhyHidden, why: "samples are missing: " + a.Reason()})
+			all = append(all, gap{node: a.Node, isForeign: a.Why == missed.WhyHidden, why: "samples are missing: " + a.Reason()})
 		}
 	}
 	for _, m := range c.Lacking() {

@@ -13,7 +13,7 @@ import (
 	custom "k8s.io/metrics/pkg/apis/custom_metrics"
 	"sigs.k8s.io/custom-metrics-apiserver/pkg/provider"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
@@ -39,7 +39,7 @@ type Config struct {
 	// Evaluator must have scraped series, and may read all namespaces.
 	Evaluator *promql.Evaluator
 	Router    *routing.Router
-	Targets   fleet.TargetHistory
+	Targets   missed.TargetHistory
 	Pods      Pods
 }
 

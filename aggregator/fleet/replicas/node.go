@@ -59,6 +59,9 @@ func Of(view *inventory.View, name string, expected bool, kinds ...copies.Kind) 
 	return n
 }
 
+// Name returns the name of the node.
+func (n *Node) Name() string { return n.name }
+
 // SetKinds replaces the kinds that the query reads besides samples.
 func (n *Node) SetKinds(kinds []copies.Kind) { n.kinds = kinds }
 

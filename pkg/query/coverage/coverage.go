@@ -49,6 +49,16 @@ const (
 	Canceled Outcome = "canceled"
 )
 
+// SuggestsDown reports whether the outcome suggests that the agent is down, rather than that only the request has failed.
+func (o Outcome) SuggestsDown() bool {
+	switch o {
+	case Dead, NotInRoster, Timeout, Refused:
+		return true
+	default:
+		return false
+	}
+}
+
 // MaxListed limits the missing nodes that a coverage lists by name. The others
 // are counted per outcome, because thousands of identical lines are not useful.
 const MaxListed = 100

@@ -1,4 +1,4 @@
-package fleet
+package missed
 
 import (
 	"slices"
@@ -14,13 +14,13 @@ import (
 const shortGap = 2 * 60
 
 // undescribed returns the time of the operation whose series were not served, and in which the node may have had any target.
-func (n *nodeScrapes) undescribed() period.Set {
+func (n *nodeCheck) undescribed() period.Set {
 	p := n.operation.Period()
 	p.To = min(p.To, time.Now().Unix()+1)
 	around := period.Period{From: p.From - shortGap, To: min(p.To+shortGap, time.Now().Unix()+1)}
-	unserved := n.from.replicas.Recorded(around).Intersect(n.gaps).Subtract(n.down).Subtract(n.wasOff())
-	if n.report == nil {
-		unserved = unserved.Union(n.from.replicas.Needed(p).Subtract(n.Complete).Subtract(n.down))
+	unserved := n.node.Recorded(around).Intersect(n.gaps).Subtract(n.down).Subtract(n.wasOff())
+	if !n.hasReport {
+		unserved = unserved.Union(n.node.Needed(p).Subtract(n.records.Complete).Subtract(n.down))
 	} else {
 		unserved = slices.DeleteFunc(unserved, func(q period.Period) bool { return q.To-q.From <= shortGap })
 	}
@@ -28,8 +28,9 @@ func (n *nodeScrapes) undescribed() period.Set {
 }
 
 // keepUndescribed removes from the coverage what concerns no selected target. lacksTargets is set if any is absent.
-func (n *nodeScrapes) keepUndescribed(lacksTargets bool) {
-	c, undescribed := n.covered, n.undescribed()
+func (n *nodeCheck) keepUndescribed(lacksTargets bool) {
+	c := n.covered
+	undescribed := n.undescribed()
 	var lost []coverage.Absence
 	for _, a := range c.Lost {
 		switch {
@@ -50,8 +51,8 @@ func (n *nodeScrapes) keepUndescribed(lacksTargets bool) {
 	}
 	m := c.Missing[0]
 	// A holder's report is exact, however the request to the node has failed. A dying node may reset its connections.
-	requestFailed := n.report == nil && !isOutage(m.Outcome)
-	remains := len(undescribed) > 0 || lacksTargets && requestFailed
+	requestFailed := !n.hasReport && !m.Outcome.SuggestsDown()
+	remains := len(undescribed) > 0 || (lacksTargets && requestFailed)
 	if m.WrongClock {
 		remains = n.mayHaveTargets(n.operation.Period())
 	}
@@ -62,7 +63,7 @@ func (n *nodeScrapes) keepUndescribed(lacksTargets bool) {
 }
 
 // mayHaveTargets reports whether the node may have had a selected target in a period.
-func (n *nodeScrapes) mayHaveTargets(p period.Period) bool {
+func (n *nodeCheck) mayHaveTargets(p period.Period) bool {
 	if n.remembered.Empty() || p.From < n.remembered.From {
 		return true
 	}

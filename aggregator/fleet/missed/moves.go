@@ -1,4 +1,4 @@
-package fleet
+package missed
 
 import (
 	"slices"
@@ -13,9 +13,9 @@ const whyUnobserved = "the node went down while no aggregator ran, and the targe
 
 // unobservedMisses returns a miss for each remote target, if the node went down while no aggregator ran, or together with the
 // only one. The next aggregator has moved the node's targets without knowing which they were.
-func (n *nodeScrapes) unobservedMisses() (all []eval.Miss) {
+func (n *nodeCheck) unobservedMisses() (all []eval.Miss) {
 	for _, p := range n.unobserved() {
-		for _, t := range n.fleet.Targets.Remote() {
+		for _, t := range n.cfg.History.Remote() {
 			m, selected := n.operation.MissOf(t.Outline)
 			if !selected {
 				continue
@@ -32,16 +32,16 @@ func (n *nodeScrapes) unobservedMisses() (all []eval.Miss) {
 }
 
 // unobserved returns the time from each such failure, at the earliest, until the start of the next aggregator.
-func (n *nodeScrapes) unobserved() (all []period.Period) {
-	if len(n.Breaks) == 0 {
+func (n *nodeCheck) unobserved() (all []period.Period) {
+	if len(n.records.Breaks) == 0 {
 		return nil
 	}
-	for _, down := range n.Down[n.from.node].Union(n.from.replicas.Deleted()) {
+	for _, down := range n.records.Down[n.node.Name()].Union(n.node.Deleted()) {
 		earliest := down.From - eval.NoticeTime
-		i := slices.IndexFunc(n.Breaks, func(b period.Period) bool { return b.From <= down.From && earliest < b.To })
+		i := slices.IndexFunc(n.records.Breaks, func(b period.Period) bool { return b.From <= down.From && earliest < b.To })
 		isRecorded := func(c eval.TargetChange) bool { return c.Moved && earliest <= c.At && c.At < down.To }
-		if i >= 0 && !slices.ContainsFunc(n.Changes[n.from.node], isRecorded) {
-			all = append(all, period.Period{From: earliest, To: n.Breaks[i].To})
+		if i >= 0 && !slices.ContainsFunc(n.records.Changes[n.node.Name()], isRecorded) {
+			all = append(all, period.Period{From: earliest, To: n.records.Breaks[i].To})
 		}
 	}
 	return all

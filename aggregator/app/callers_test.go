@@ -501,7 +501,7 @@ func answers(t *testing.T, selected selection, c *cluster) map[string]map[string
 		newest := snapshot.New(resolution, c, asking, c, reg)
 		defer newest.Close()
 		a.Fleet().Expected, a.Fleet().Joined = c, func() bool { return true }
-		a.Fleet().Agents, a.Fleet().Fanout, a.Fleet().Snapshot = c, asking, newest
+		a.Fleet().Fanout, a.Fleet().Snapshot = asking, newest
 		a.Fleet().Inventory, a.Fleet().Via = nil, nil // the inventory is not run, so queries would wait for it
 		tried := map[string]bool{}
 		all[noCaller] = map[string]string{}

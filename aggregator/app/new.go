@@ -122,7 +122,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		Store: kube.Register, Objects: kube.Objects, NodesChanged: kube.NodesChanged,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
-		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
+		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Snapshot: newest,
 		PodLocations: kube.PodLocations, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
 		Inventory: inv, Via: func(r agents.ReadPlan) fleet.Agents { return client.Via(r) },
 	}

@@ -52,10 +52,7 @@ func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout t
 	}, nil
 }
 
-// Retention returns the longest retention of any agent. Without an inventory, it is 0.
+// Retention returns the longest retention of any agent.
 func (f *Fleet) Retention() time.Duration {
-	if f.Inventory == nil {
-		return 0
-	}
 	return time.Duration(f.Inventory.View().Register.Retention()) * time.Second
 }

@@ -44,9 +44,6 @@ func (p topology) unkept(node string) period.Set {
 	if len(unkept) == 0 {
 		return nil
 	}
-	retention := register.DefaultRetention
-	if p.inventory != nil {
-		retention = p.inventory.Register.Retention()
-	}
+	retention := p.inventory.Register.Retention()
 	return unkept.Within(period.Period{From: time.Now().Unix() - retention, To: register.Forever})
 }

@@ -85,7 +85,7 @@ type Inventory interface {
 	Wait(ctx context.Context) error
 }
 
-// A Fleet holds the collaborators that all ports share. See [Fleet.Scoped].
+// A Fleet holds the collaborators that all ports share. They are required unless their comments say otherwise. See [Fleet.Scoped].
 type Fleet struct {
 	Expected Expected
 	// Joined reports whether the roster has a member other than this process. Until then,
@@ -95,7 +95,6 @@ type Fleet struct {
 	// fail, instead of reporting healthy nodes as missing. It may be nil.
 	Searching func() error
 	Fanout    Fanout
-	Agents    Agents
 	Snapshot  Snapshot
 	// PodLocations may be nil. The queries of all namespaces then need a failed node.
 	PodLocations PodLocations
@@ -103,10 +102,9 @@ type Fleet struct {
 	Recorder *changelog.Recorder
 	// Resolution is the sampling interval.
 	Resolution time.Duration
-	// Inventory and Via must be set together. Via returns the agents of a read plan; see
-	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
-	Inventory Inventory
-	Via       func(agents.ReadPlan) Agents
+	Inventory  Inventory
+	// Via returns the agents of a read plan; see [agents.Client.Via].
+	Via func(agents.ReadPlan) Agents
 	// Direct may be nil.
 	Direct Direct
 	// Targets and Jobs must be set together. Without them, a result of scraped series needs all of every node.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -87,8 +88,11 @@ func newFleet(t *testing.T, expected Expected, joined bool, f *fanout.Fanout, a 
 ) *Fleet {
 	s := snapshot.New(15*time.Second, a, f, expected, prometheus.NewRegistry())
 	t.Cleanup(s.Close)
-	return &Fleet{Expected: expected, Joined: func() bool { return joined }, Fanout: f, Agents: a, Snapshot: s}
+	return &Fleet{Expected: expected, Joined: func() bool { return joined }, Fanout: f, Inventory: fleettest.NewInventory(), Via: always(a), Snapshot: s}
 }
+
+// always returns a [Fleet.Via] that ignores the read plan.
+func always(a Agents) func(agents.ReadPlan) Agents { return func(agents.ReadPlan) Agents { return a } }
 
 func TestFleetAsks(t *testing.T) {
 	cases := map[string]struct {

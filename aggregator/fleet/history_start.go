@@ -9,9 +9,6 @@ const expiryMargin = 60
 // KnownSince returns the time at which the history begins, if that is after from. Otherwise it returns 0. Both
 // are in Unix seconds. It sends no request.
 func (s *Scoped) KnownSince(from int64) int64 {
-	if s.fleet.Inventory == nil {
-		return 0
-	}
 	view := s.fleet.Inventory.View()
 	if !view.Ready {
 		return 0

@@ -10,7 +10,7 @@ import (
 // unless an agent that has not reported has a copy.
 // Both are empty until the inventory is ready, so the caller must wait for that.
 func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string) {
-	if f.Inventory == nil || !f.Inventory.View().Ready {
+	if !f.Inventory.View().Ready {
 		return nil, nil
 	}
 	lost = map[string]int64{}

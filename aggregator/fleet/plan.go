@@ -95,7 +95,7 @@ type plan struct {
 	offRoute int
 	// timeout is the part of the query's timeout that remains after planning.
 	timeout time.Duration
-	// knownSince is that of the coverage. unnamed are the lost nodes that the register only counts.
+	// knownSince becomes [coverage.Coverage.KnownSince]. unnamed are the lost nodes that the register only counts.
 	knownSince int64
 	unnamed    []register.Count
 }
@@ -135,11 +135,11 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		nodes = f.ruleOut(nodes, p.view, s)
 		p.ruledOut = candidates - len(nodes)
 	}
-	if known.inventory != nil && (s.node == "" || !known.expects(s.node)) {
-		p.knownSince = known.inventory.Register.KnownSince(s.period().From)
+	if s.node == "" || !known.expects(s.node) {
+		p.knownSince = known.knownSince(s.period().From)
 	}
 	var probes []NodePeriod
-	if known.inventory != nil && s.node == "" {
+	if known.inventory.Ready && s.node == "" {
 		var others []indexGap
 		if p.view != nil {
 			others = f.indexGaps(p.view, known.inventory.Register)
@@ -177,10 +177,8 @@ func (p topology) planRoute(ctx context.Context, s *selection, timeout time.Dura
 			nodes = append(nodes, node)
 		}
 	}
-	if p.inventory != nil {
-		planned.knownSince = p.inventory.Register.KnownSince(s.period().From)
-		planned.describe(p.inventory.Register, s.period())
-	}
+	planned.knownSince = p.knownSince(s.period().From)
+	planned.describe(p.inventory.Register, s.period())
 	planned.nodePeriods, err = s.nodePeriods(ctx, nodes)
 	return planned, err
 }
@@ -272,7 +270,7 @@ func (f *Fleet) nodes(known topology, node string) ([]string, error) {
 		return nil, query.Errorf(query.Unavailable, "no other member of the fleet was reached yet; see --join and /debug/roster")
 	case node == "":
 		return nodes, nil
-	case slices.Contains(nodes, node), known.inventory != nil && known.inventory.Register.Node(node) != nil, len(known.unkept(node)) > 0:
+	case slices.Contains(nodes, node), known.registered(node) != nil, len(known.unkept(node)) > 0:
 		return []string{node}, nil
 	}
 	for _, u := range f.Expected.Unsupported() {

@@ -13,9 +13,6 @@ import (
 // readersOf returns those of some nodes that may have read any of the sources during a period. The failure of
 // any other node cannot change a result about these sources.
 func (p topology) readersOf(sources []labelled.Source, nodes []string, during period.Period, resolution time.Duration) []string {
-	if p.inventory == nil {
-		return nodes
-	}
 	usual := sync.OnceValue(func() bool { return p.anyAgentReads(sources) })
 	mayHaveRead := func(node string) bool {
 		// The register lacks the sources of a process that has not reported. While it runs, its response shows them.

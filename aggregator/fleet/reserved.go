@@ -40,15 +40,15 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 	var nodes []string
 	if namespace != "" {
 		nodes = view.Holders(namespace, names, from)
-		if known.inventory != nil {
+		if known.inventory.Ready {
 			nodes = r.fleet.beyondIndex(known, nodes, r.fleet.indexGaps(view, known.inventory.Register), &s)
 		}
 	} else {
 		for _, name := range names { // name may be part of a long URL, which a node period would retain
 			if n, ok := view.On(name); ok {
 				nodes = append(nodes, n.Name())
-			} else if known.inventory != nil && known.inventory.Register.Node(name) != nil {
-				nodes = append(nodes, known.inventory.Register.Node(name).Name)
+			} else if entry := known.registered(name); entry != nil {
+				nodes = append(nodes, entry.Name)
 			}
 		}
 	}
@@ -67,10 +67,10 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 
 // topology returns the current topology. Unlike [Fleet.topology], it does not wait for the inventory.
 func (r *Reserved) topology() topology {
-	if f := r.fleet; f.Inventory != nil && f.Inventory.View().Ready {
-		return f.current()
+	if r.fleet.Inventory.View().Ready {
+		return r.fleet.current()
 	}
-	return topology{created: r.fleet.created}
+	return r.fleet.expectedOnly()
 }
 
 // A Stream is a select whose replies are delivered as they arrive.

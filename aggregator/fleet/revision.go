@@ -35,9 +35,6 @@ type reviewed struct {
 // periods or learns of a wrong clock, and when the name of a departed node returns. A cache must make it a part of its keys.
 func (s *Scoped) Revision() uint64 {
 	f := s.fleet
-	if f.Inventory == nil {
-		return 0
-	}
 	known, r, now := f.current(), &f.revision, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()

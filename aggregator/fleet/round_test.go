@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -63,6 +64,7 @@ func numberedNodes(count int) (names []string) {
 	for i := range count {
 		names = append(names, fmt.Sprint("node-", i))
 	}
+	slices.Sort(names)
 	return names
 }
 
@@ -78,7 +80,7 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, a := seriesFleet(t, numberedNodes(size)...)
-				f.Agents = fussyAgents{a}
+				f.Via = always(fussyAgents{a})
 				var loading sync.WaitGroup
 				loading.Go(func() { other.run(t, f) })
 				synctest.Wait()
@@ -118,7 +120,7 @@ func TestRoundWithoutEnoughTimeIsContinued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 300 // 30 s
 		f, a := serialFleet(t, size)
-		f.Agents = fussyAgents{a}
+		f.Via = always(fussyAgents{a})
 		wantCountsInBatch(t, f, size)
 		if len(a.asked) > size+1 { // The end of the first round interrupts one.
 			t.Errorf("%d nodes have served %d requests", size, len(a.asked))
@@ -146,7 +148,7 @@ func TestOperationThatNodesDeferLeavesTheRound(t *testing.T) {
 		const size = 70
 		f, a := serialFleet(t, size)
 		deferring := &deferringAgents{fakeAgents: a}
-		f.Agents = deferring
+		f.Via = always(deferring)
 		wantCountsInBatch(t, f, size)
 		if deferring.shared != leastDeferrals {
 			t.Errorf("%d nodes have deferred it, want %d", deferring.shared, leastDeferrals)

@@ -155,9 +155,6 @@ func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
 // try makes one attempt. A response that overturns the choice of replicas is no failure of its agent.
 func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFunc, reserve func(int) bool) error {
-	if f.Via == nil {
-		return attempt(ctx, i, f.Agents, reserve)
-	}
 	held := 0
 	clock := func(ahead time.Duration) {
 		if query.ClockIsOff(ahead, f.Resolution) {

@@ -67,10 +67,7 @@ func (f *Fleet) createdLater(missing []coverage.Missing, q *query.Request) map[s
 	if len(missing) == 0 || q.Until < q.From {
 		return nil
 	}
-	known := f.expectedOnly()
-	if f.Inventory != nil {
-		known = f.current()
-	}
+	known := f.current()
 	later := map[string]bool{}
 	p := periodOf(q.From, q.Until)
 	for _, m := range missing {

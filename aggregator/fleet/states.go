@@ -116,9 +116,7 @@ func (r *statesRun) execute(ctx context.Context, timeout time.Duration) error {
 	if len(remote) > 0 && r.starting != nil {
 		return r.starting
 	}
-	if r.known.inventory != nil {
-		r.covered.KnownSince = r.known.inventory.Register.KnownSince(r.query.From)
-	}
+	r.covered.KnownSince = r.known.knownSince(r.query.From)
 	if len(remote) == 0 {
 		return nil
 	}

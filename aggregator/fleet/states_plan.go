@@ -108,17 +108,15 @@ func (r *statesRun) narrowKinds() bool {
 // any, because it lacks the pods that have no samples.
 func (r *statesRun) candidates() []string {
 	nodes := append(r.recorder.Nodes(), r.known.expected...)
-	if r.known.inventory != nil {
-		for _, departed := range r.known.departed(r.elapsed) {
-			nodes = append(nodes, departed.node)
-		}
-		if !r.inMemory() {
-			watchedSince := r.nodesWatchedSince()
-			for _, n := range r.known.inventory.Register.Nodes() {
-				mayOverlap := len(n.Listed) == 0 || n.Listed[0].From < r.elapsed.To && max(n.Listed.Bounds().To, watchedSince) >= r.elapsed.From
-				if mayOverlap && !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
-					nodes = append(nodes, n.Name)
-				}
+	for _, departed := range r.known.departed(r.elapsed) {
+		nodes = append(nodes, departed.node)
+	}
+	if !r.inMemory() {
+		watchedSince := r.nodesWatchedSince()
+		for _, n := range r.known.inventory.Register.Nodes() {
+			mayOverlap := len(n.Listed) == 0 || n.Listed[0].From < r.elapsed.To && max(n.Listed.Bounds().To, watchedSince) >= r.elapsed.From
+			if mayOverlap && !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
+				nodes = append(nodes, n.Name)
 			}
 		}
 	}

@@ -137,9 +137,10 @@ func (r *statesRun) start(node string) int64 {
 // reportable returns the elapsed time that a log should cover and does not. That excludes the time
 // that has expired, and the time before any aggregator ran.
 func (r *statesRun) reportable(watched period.Set) period.Set {
-	since, retention := register.Forever, register.DefaultRetention
-	if r.known.inventory != nil {
-		since, retention = r.known.inventory.Register.Since()+watchDelay, r.known.inventory.Register.Retention()
+	retention := r.known.inventory.Register.Retention()
+	since := register.Forever
+	if r.known.inventory.Ready {
+		since = r.known.inventory.Register.Since() + watchDelay
 	}
 	if len(watched) > 0 { // Without a store, the register begins anew with each aggregator.
 		since = min(since, watched[0].From)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -47,7 +48,8 @@ func watchedFleet(t testing.TB, expected nodes, pods ...changelog.Change) (*Flee
 	a := &fakeAgents{}
 	fan := fanout.New(fanout.Config{}, a, prometheus.NewRegistry())
 	t.Cleanup(fan.Close)
-	f := &Fleet{Expected: expected, Joined: func() bool { return true }, Fanout: fan, Agents: a, Recorder: changelog.New(changelog.Config{})}
+	f := &Fleet{Expected: expected, Joined: func() bool { return true }, Fanout: fan, Inventory: fleettest.NewInventory(), Via: always(a)}
+	f.Recorder = changelog.New(changelog.Config{})
 	var all []changelog.Change
 	for _, name := range append(slices.Clone(expected), "windows") {
 		all = append(all, changelog.Change{Ref: state.Ref{Kind: state.KindNode, Name: name}, Version: state.Version{Object: &state.Object{Node: &state.Node{}}}})

@@ -22,21 +22,22 @@ import (
 // from one topology.
 type topology struct {
 	expected  []string        // sorted
-	inventory *inventory.View // nil if only expected nodes are queried, each at its own agent
+	inventory *inventory.View // empty and not ready if only expected nodes are queried, each at its own agent
 	direct    Direct          // may be nil
 	kinds     []copies.Kind   // that the query reads besides samples
 	// created returns when a Node was created, in Unix seconds, or 0 if that is unknown.
 	created func(node string) int64
 }
 
-// current returns the topology of this moment, for a query of samples. f must have an inventory.
+// current returns the topology of this moment, for a query of samples.
 func (f *Fleet) current() topology {
 	return topology{expected: f.Expected.Nodes(), inventory: f.Inventory.View(), direct: f.Direct, created: f.created}
 }
 
 // expectedOnly returns a topology without departed nodes and copies.
 func (f *Fleet) expectedOnly() topology {
-	return topology{expected: f.Expected.Nodes(), direct: f.Direct, created: f.created}
+	empty := &inventory.View{Register: new(register.View)}
+	return topology{expected: f.Expected.Nodes(), inventory: empty, direct: f.Direct, created: f.created}
 }
 
 // created implements [topology.created].
@@ -54,9 +55,6 @@ func (f *Fleet) created(node string) int64 {
 // topology returns the current topology, and the rest of the timeout. After the start of the process, it
 // waits for the inventory, without which a result would silently lack the departed nodes.
 func (f *Fleet) topology(ctx context.Context, timeout time.Duration) (topology, time.Duration, error) {
-	if f.Inventory == nil {
-		return f.expectedOnly(), timeout, nil
-	}
 	if !f.Inventory.View().Ready {
 		if _, err := f.nodes(f.expectedOnly(), ""); err != nil {
 			return topology{}, 0, err
@@ -86,16 +84,19 @@ func (p topology) expects(node string) bool {
 }
 
 // registered returns a node of the register, or nil.
-func (p topology) registered(node string) *register.Node {
-	if p.inventory == nil {
-		return nil
+func (p topology) registered(node string) *register.Node { return p.inventory.Register.Node(node) }
+
+// knownSince returns the [coverage.Coverage.KnownSince] of a period that begins at from.
+func (p topology) knownSince(from int64) int64 {
+	if !p.inventory.Ready {
+		return 0
 	}
-	return p.inventory.Register.Node(node)
+	return p.inventory.Register.KnownSince(from)
 }
 
 // replicas returns the replicas of a node.
 func (p topology) replicas(node string) replicas.Node {
-	n := replicas.Of(p.inventory, node, p.inventory == nil || p.expects(node), p.kinds...)
+	n := replicas.Of(p.inventory, node, p.expects(node), p.kinds...)
 	n.ReadCreation(p.created)
 	return n
 }
@@ -148,7 +149,7 @@ func (f *Fleet) indexGaps(view *snapshot.View, r *register.View) []indexGap {
 	return c.nodes
 }
 
-// beyondIndex returns nodes and those of others that may have samples of the selection. The lists of
+// beyondIndex returns nodes, and the others that may have samples of the selection. The lists of
 // their copies' namespaces decide that. Time that no list describes may hold any namespace, unless the
 // pod locations rule it out.
 func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s *selection) []string {
@@ -202,8 +203,8 @@ func (p topology) probes(others []indexGap, s *selection) (nodePeriods []NodePer
 	return nodePeriods
 }
 
-// lackingSamples returns the nodes whose samples of a period were not kept, or have expired before those of
-// other nodes. For a query of series, it includes those that had series but no samples.
+// lackingSamples returns the nodes whose samples of a period were not kept, or have expired earlier than on
+// other nodes. For a query of series, it includes the nodes that had series but no samples.
 // Each value is the start of the earliest such time, in Unix seconds.
 func (p topology) lackingSamples(during period.Period) map[string]int64 {
 	nodes := map[string]int64{}
@@ -217,12 +218,12 @@ func (p topology) lackingSamples(during period.Period) map[string]int64 {
 			add(node, p.unkept(node).Within(during))
 		}
 	}
-	if p.inventory != nil && p.inventory.Register.MayHaveExpired(during) {
+	if p.inventory.Register.MayHaveExpired(during) {
 		for _, n := range p.inventory.Register.Nodes() {
 			add(n.Name, p.inventory.Register.Expired(n, during))
 		}
 	}
-	if p.inventory != nil && slices.Contains(p.kinds, copies.Series) {
+	if slices.Contains(p.kinds, copies.Series) {
 		for _, n := range p.inventory.Register.Nodes() {
 			if len(n.Unsampled.Within(during)) > 0 {
 				node := p.replicas(n.Name)
@@ -233,7 +234,7 @@ func (p topology) lackingSamples(during period.Period) map[string]int64 {
 	return nodes
 }
 
-// addLackingSamples returns nodes and those of [topology.lackingSamples] for the selection. The pod index
+// addLackingSamples returns nodes, and the result of [topology.lackingSamples] for the selection. The pod index
 // does not cover their time, so only the pod locations can rule such a node out.
 func (f *Fleet) addLackingSamples(known topology, nodes []string, s *selection) []string {
 	candidates := known.lackingSamples(s.period())

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -53,7 +54,7 @@ func largeFleet(restarted int) *fleet.Fleet {
 	for i := range 3600 {
 		add(state.KindJob, "batch", fmt.Sprint("report", i%20, "-", i), state.Object{Resource: completed})
 	}
-	return &fleet.Fleet{Expected: expectedNodes(recorder.Nodes()), Recorder: recorder, Resolution: 15 * time.Second}
+	return &fleet.Fleet{Expected: expectedNodes(recorder.Nodes()), Inventory: fleettest.NewInventory(), Recorder: recorder, Resolution: 15 * time.Second}
 }
 
 // BenchmarkBuiltin evaluates the groups that read only the states of objects.

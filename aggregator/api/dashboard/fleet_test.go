@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -176,7 +177,8 @@ func (f *fakeFleet) openBoth(t testing.TB, cfg Config) (*Handler, *fanout.Fanout
 	fan := fanout.New(fanout.Config{}, f, reg)
 	s := snapshot.New(resolution, f, fan, f, reg)
 	cfg.Resolution = resolution
-	all := &fleet.Fleet{Fanout: fan, Agents: selecting{fleet: f}}
+	all := &fleet.Fleet{Expected: f, Fanout: fan, Inventory: fleettest.NewInventory()}
+	all.Via = func(agents.ReadPlan) fleet.Agents { return selecting{fleet: f} }
 	h := New(cfg, s, all.Scoped(query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}).Reserve(), reg)
 	t.Cleanup(func() {
 		h.Close()
@@ -286,3 +288,5 @@ func expect(t *testing.T, what, got, want string) {
 		t.Errorf("%s: %q, want %q", what, got, want)
 	}
 }
+
+func (*fakeFleet) Unsupported() []coverage.Unsupported { return nil }

@@ -16,7 +16,7 @@ import (
 
 // registered returns the node's entry in the register even if that has no periods, or nil.
 func (n *Node) registered() *register.Node {
-	if n.entry != nil || n.view == nil {
+	if n.entry != nil {
 		return n.entry
 	}
 	return n.view.Register.Node(n.name)
@@ -119,7 +119,7 @@ const unpolled = 2 * time.Minute
 
 // Supplements returns the agents that have more of the query's other kinds in p than the agents of pieces.
 func (n *Node) Supplements(p period.Period, pieces []agents.Piece) (more []string) {
-	if n.view == nil || len(n.kinds) == 0 {
+	if len(n.kinds) == 0 {
 		return nil
 	}
 	if r := n.registered(); r != nil { // Holders expire blocks later than the node's agent.
@@ -162,12 +162,9 @@ func (n *Node) Has(kind copies.Kind, some []string) (has period.Set) {
 	return has
 }
 
-// blocks returns the periods of a kind that an agent has reported of the node, and those that it is assumed to
+// blocks returns the periods of a kind that an agent has reported of the node, and the periods that it is assumed to
 // have now. An agent that cannot report them is assumed to have all.
 func (n *Node) blocks(agent string, kind copies.Kind) (reported, assumed period.Set) {
-	if n.view == nil {
-		return nil, period.Set{always}
-	}
 	a := n.view.Agent(agent)
 	switch {
 	case a == nil, !a.At.IsZero() && !a.Kinds.Known:

@@ -48,13 +48,11 @@ type observation struct {
 	failed    bool
 }
 
-// Of returns the replicas of a node, for a query of samples and some other kinds. If view is nil, the only replica is the node's own agent.
+// Of returns the replicas of a node, for a query of samples and some other kinds.
 func Of(view *inventory.View, name string, expected bool, kinds ...copies.Kind) Node {
 	n := Node{name: name, expected: expected, view: view, kinds: kinds}
-	if view != nil {
-		if entry := view.Register.Node(name); entry != nil && len(entry.Periods) > 0 {
-			n.entry = entry
-		}
+	if entry := view.Register.Node(name); entry != nil && len(entry.Periods) > 0 {
+		n.entry = entry
 	}
 	return n
 }
@@ -205,12 +203,7 @@ func (n *Node) Holder(namespace string) string {
 }
 
 // copies returns all copies of the node, including a restored one.
-func (n *Node) copies() []*inventory.Copy {
-	if n.view == nil {
-		return nil
-	}
-	return n.view.Copies(n.name)
-}
+func (n *Node) copies() []*inventory.Copy { return n.view.Copies(n.name) }
 
 // usable returns the copies on other agents that may be queried. The order depends on the node, which
 // spreads the requests over the holders. For series, the holders that can read all sources come first.

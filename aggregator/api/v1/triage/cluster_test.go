@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -56,8 +57,8 @@ func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
 	newest := snapshot.New(resolution, c, fan, c, reg)
 	t.Cleanup(newest.Close)
 	c.fleet = &fleet.Fleet{
-		Expected: c, Joined: func() bool { return true }, Fanout: fan, Agents: c, Snapshot: newest, Resolution: resolution,
-		Recorder: changelog.New(changelog.Config{}),
+		Expected: c, Joined: func() bool { return true }, Fanout: fan, Snapshot: newest, Resolution: resolution,
+		Inventory: fleettest.NewInventory(), Via: func(agents.ReadPlan) fleet.Agents { return c }, Recorder: changelog.New(changelog.Config{}),
 	}
 	c.fleet.Recorder.Replace(state.KindNode, objects)
 	return c, &Source{

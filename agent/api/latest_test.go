@@ -351,7 +351,7 @@ func TestLatestLeavesScrape(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if parts != 2 || !a.Coverage.Complete() {
+	if parts != 2 || !a.Coverage.WholeExceptSampleGaps() {
 		t.Errorf("%d parts, %+v", parts, a.Coverage)
 	}
 	if !slices.EqualFunc(before, r.scrape.Groups, func(a, b model.PodSamples) bool { return a.Pod == b.Pod }) {

@@ -161,7 +161,7 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 	text := func(one probe) string { return one.expression(probeWindow, model.Present(model.NamespaceLabel)) }
 	for one, seen := range p.query(ctx, due, at, text) {
 		f := p.findings[one]
-		f.ofTeam = seen.any || f.ofTeam && !seen.complete
+		f.ofTeam = seen.any || (f.ofTeam && !seen.whole)
 		if !seen.any {
 			f.nextLook = at
 			f.lookPause = 0
@@ -190,7 +190,7 @@ func (p *prober) searchHistory(ctx context.Context, probes []probe, at time.Time
 	text := func(one probe) string { return one.expression(cmp.Or(p.evaluator.Retention(), probeWindow), one.own()) }
 	for one, seen := range p.query(ctx, due, at, text) {
 		p.findings[one].own = seen.own
-		p.findings[one].searched = seen.complete
+		p.findings[one].searched = seen.whole
 	}
 }
 
@@ -226,8 +226,8 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 type sighting struct {
 	// own and any are set if the probe's namespace, or any, has such series.
 	own, any bool
-	// complete is set if all nodes have responded.
-	complete bool
+	// whole is set if the result lacks nothing, so that series which it does not have did not exist.
+	whole bool
 }
 
 // query runs a query for each of some probes. It omits those that fail.
@@ -247,9 +247,9 @@ func (p *prober) query(ctx context.Context, probes []probe, at time.Time, text f
 		}
 		isOwn := func(s prom.Sample) bool { return s.Metric.Get(namespaceLabel) == probes[i].namespace }
 		all[probes[i]] = sighting{
-			own:      slices.ContainsFunc(namespaces, isOwn),
-			any:      len(namespaces) > 0,
-			complete: len(result.Result.Coverage.Missing) == 0,
+			own:   slices.ContainsFunc(namespaces, isOwn),
+			any:   len(namespaces) > 0,
+			whole: result.Result.Coverage.Whole(),
 		}
 	}
 	return all

@@ -26,8 +26,10 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -502,7 +504,8 @@ func answers(t *testing.T, selected selection, c *cluster) map[string]map[string
 		defer newest.Close()
 		a.Fleet().Expected, a.Fleet().Joined = c, func() bool { return true }
 		a.Fleet().Fanout, a.Fleet().Snapshot = asking, newest
-		a.Fleet().Inventory, a.Fleet().Via = nil, nil // the inventory is not run, so queries would wait for it
+		a.Fleet().Inventory = fleettest.NewInventory() // The real one is not run, so queries would wait for it.
+		a.Fleet().Via = func(agents.ReadPlan) fleet.Agents { return c }
 		tried := map[string]bool{}
 		all[noCaller] = map[string]string{}
 		for name := range users {

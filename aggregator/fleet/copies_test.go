@@ -160,7 +160,7 @@ func TestHangingHolderCostsOneTimeout(t *testing.T) {
 			}
 			return ctx.Err()
 		}
-		if _, c := h.sum(t); !c.Complete() || c.FromCopies != 100 {
+		if _, c := h.sum(t); !c.WholeExceptSampleGaps() || c.FromCopies != 100 {
 			t.Errorf("%d of 100 from copies, missing %+v", c.FromCopies, c.Missing)
 		}
 		if h.most > 6 { // each agent's own node and two copies
@@ -198,7 +198,7 @@ func TestSelectFindsDepartedNodes(t *testing.T) {
 			}
 			r.Close()
 			slices.Sort(h.requests)
-			if got := strings.Join(h.requests, " "); got != c.requests || r.Coverage.Expected != c.expected || !r.Coverage.Complete() || c.Namespace == "shop" && !r.Known {
+			if got := strings.Join(h.requests, " "); got != c.requests || r.Coverage.Expected != c.expected || !r.Coverage.WholeExceptSampleGaps() || c.Namespace == "shop" && !r.Known {
 				t.Errorf("%s: requests %q, known %v, %+v", name, got, r.Known, r.Coverage)
 			}
 		}

@@ -156,7 +156,7 @@ func TestFleetTellsOfUnsupportedNodes(t *testing.T) {
 		answer.Close()
 		tags[name] = answer.Tag
 		cov := &answer.Coverage
-		if told := len(cov.Unsupported) == 1; told != c.told || !cov.Complete() || cov.Expected > 1 {
+		if told := len(cov.Unsupported) == 1; told != c.told || !cov.WholeExceptSampleGaps() || cov.Expected > 1 {
 			t.Errorf("%s: %+v", name, cov)
 		}
 	}
@@ -237,7 +237,7 @@ func TestSum(t *testing.T) {
 				t.Fatal(err)
 			}
 			slices.Sort(told)
-			if got := strings.Join(told, " "); got != c.told || !covered.Complete() {
+			if got := strings.Join(told, " "); got != c.told || !covered.WholeExceptSampleGaps() {
 				t.Errorf("told of %s, %+v", got, covered)
 			}
 		})

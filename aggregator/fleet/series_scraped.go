@@ -28,9 +28,6 @@ func (f *Fleet) newChecker(all []*seriesOperation) *missed.Checker {
 func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverage.Coverage, from *nodeQuery) error {
 	o := r.operations[operation]
 	lacksData := len(c.Missing) > 0 || len(c.Lost) > 0
-	if len(c.Missing) > 0 {
-		o.outcome.Provisional = true
-	}
 	found := r.checker.Narrow(c, &o.whole, &from.replicas, from.replyTo(operation))
 	o.outcome.Coarse = o.outcome.Coarse || found.Coarse
 	reply := from.delivered()

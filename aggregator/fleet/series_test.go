@@ -112,7 +112,7 @@ func TestSeriesWithinTheScope(t *testing.T) {
 					t.Fatal(err)
 				}
 				covered := outcomes[0].Coverage
-				if slices.Sort(a.asked); counted(m) != c.want || strings.Join(a.asked, " ") != c.asked || !covered.Complete() {
+				if slices.Sort(a.asked); counted(m) != c.want || strings.Join(a.asked, " ") != c.asked || !covered.WholeExceptSampleGaps() {
 					t.Errorf("counted %v on %v, want %v on %q; coverage %+v", counted(m), a.asked, c.want, c.asked, covered)
 				}
 				if !c.rights.nodes && (len(covered.Nodes) > 0 || len(covered.LeftOut) == 0) {
@@ -135,7 +135,7 @@ func TestSeriesOfASourceThatIsOff(t *testing.T) {
 		}
 		for i, want := range []string{"3 true [] 0 0", "6 false [] 1 0", "6 true [off] 1 0"} {
 			o := &outcomes[i]
-			if got := fmt.Sprint(counted(mergers[i]), o.Coverage.Complete(), o.Skipped, len(o.Disabled), len(o.Coverage.Lacking())); got != want {
+			if got := fmt.Sprint(counted(mergers[i]), o.Coverage.WholeExceptSampleGaps(), o.Skipped, len(o.Disabled), len(o.Coverage.Lacking())); got != want {
 				t.Errorf("operation %d: got %s, want %s", i, got, want)
 			}
 		}
@@ -154,7 +154,7 @@ func TestSeriesOfADepartedNodeEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if g, c := m.Groups(), outcomes[0].Coverage; len(g) != 1 || g[0].Values[0] != 3 || !eval.IsAbsent(g[0].Values[1]) || !c.Complete() || c.FromCopies != 1 {
+		if g, c := m.Groups(), outcomes[0].Coverage; len(g) != 1 || g[0].Values[0] != 3 || !eval.IsAbsent(g[0].Values[1]) || !c.WholeExceptSampleGaps() || c.FromCopies != 1 {
 			t.Errorf("got %v with the coverage %+v", g, c)
 		}
 	})

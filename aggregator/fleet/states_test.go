@@ -114,7 +114,7 @@ func TestStatesWithinTheScope(t *testing.T) {
 				if e, ok := errors.AsType[*query.Error](err); ok && e.Code == c.code {
 					return
 				}
-				if err != nil || c.code != "" || got != c.want || !covered.Complete() || len(a.asked) > 0 {
+				if err != nil || c.code != "" || got != c.want || !covered.WholeExceptSampleGaps() || len(a.asked) > 0 {
 					t.Errorf("got %q, want %q; coverage %+v, requests to %v, error %v", got, c.want, covered, a.asked, err)
 				}
 				if !c.rights.nodes && len(covered.Nodes) > 0 {
@@ -139,7 +139,7 @@ func TestStatesOfThePastAreReadAtAgents(t *testing.T) {
 			f.PodLocations = onlyOn("b")
 			where, _ := model.ParseSelector(`node!="windows"`)
 			_, covered, err := namesIn(t.Context(), f.Scoped(anonymous), state.Filter{Period: lastSeconds(600), Kinds: []state.Kind{state.KindPod}, Namespace: namespace, Where: where})
-			if slices.Sort(a.asked); err != nil || strings.Join(a.asked, " ") != want || !covered.Complete() {
+			if slices.Sort(a.asked); err != nil || strings.Join(a.asked, " ") != want || !covered.WholeExceptSampleGaps() {
 				t.Errorf("namespace %q: requests to %v, want %s; coverage %+v, error %v", namespace, a.asked, want, covered, err)
 			}
 		})

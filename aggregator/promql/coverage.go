@@ -86,7 +86,7 @@ func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error 
 	if err := set.Reserve(grown); err != nil {
 		return err
 	}
-	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 {
+	if c.Whole() {
 		return nil
 	}
 	own := q.session.newUnion()

@@ -141,8 +141,8 @@ type Session struct {
 	failures  *ruleFailures // of all operations
 	// inConcurrentRule is set within a recording rule that runs beside others. The rules that it uses run in turn.
 	inConcurrentRule bool
-	// subtotals is set within a [subtotalRead]. Pushdowns then bypass the cache, from which they would evict its results.
-	subtotals *subtotalInputs
+	// bypassesCache is set within a [subtotalRead], whose pushdowns would otherwise evict its results from the cache.
+	bypassesCache bool
 	// defaultsLookback is set unless the caller chose the lookback.
 	defaultsLookback bool
 	// instant is set while an instant query runs. Lost samples then cause only a warning. Otherwise

@@ -31,9 +31,6 @@ func (q *querier) runSeries(ctx context.Context, mergers ...*eval.Merger) (all [
 		}
 		all = append(all, outcomes...)
 	}
-	if q.session.subtotals != nil {
-		q.session.subtotals.note(all)
-	}
 	return all, nil
 }
 

@@ -75,6 +75,7 @@ func (q *querier) addForeignCoverage(r *recording.Entry, c *coverage.Coverage) {
 		}
 	}
 	rest := coverage.Coverage{Expected: c.Expected, Answered: c.Answered, Missing: c.Missing, Behind: c.Behind, Gaps: c.Gaps, Lost: c.Lost}
+	rest.Provisional = c.Provisional
 	rest.Uncollected = slices.DeleteFunc(c.Uncollected, func(a coverage.Absence) bool { return !a.OfTarget() })
 	q.covered.add(&rest)
 }

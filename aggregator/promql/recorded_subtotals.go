@@ -3,7 +3,6 @@ package promql
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -14,7 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -55,18 +53,6 @@ type subtotalRead struct {
 	covered *sharedUnion
 }
 
-// subtotalInputs describes the operations of a part of a [subtotalRead].
-type subtotalInputs struct {
-	// provisional is set if any has lacked a node that may still return with its samples.
-	provisional atomic.Bool
-}
-
-func (in *subtotalInputs) note(all []eval.Outcome) {
-	if slices.ContainsFunc(all, func(o eval.Outcome) bool { return o.Provisional }) {
-		in.provisional.Store(true)
-	}
-}
-
 // run is like [ruleValues.add].
 func (r *subtotalRead) run(ctx context.Context, at seriesset.Steps) error {
 	middle := r.spans.Evaluations()
@@ -99,7 +85,7 @@ func (r *subtotalRead) part(found map[labels.Labels][]promql.FPoint) *ruleValues
 	part.found = found
 	part.querier = r.querier.using(r.querier.resolver)
 	part.querier.covered = r.querier.session.newUnion()
-	part.querier.session.subtotals = new(subtotalInputs)
+	part.querier.session.bypassesCache = true
 	return &part
 }
 
@@ -137,7 +123,7 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 		}
 		covered := piece.querier.covered.coverage()
 		r.covered.add(covered)
-		isFinal = isFinal && len(covered.Lacking()) == 0 && !piece.querier.session.subtotals.provisional.Load()
+		isFinal = isFinal && covered.Final()
 		if isFinal {
 			holes = holes.Union(covered.Holes())
 			cached.at.End = spans.End

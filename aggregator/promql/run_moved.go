@@ -157,7 +157,6 @@ func uniteOutcomes(all []eval.Outcome) eval.Outcome {
 	for i := range all {
 		covered.Add(&all[i].Coverage)
 		united.Holes = united.Holes.Union(all[i].Holes)
-		united.Provisional = united.Provisional || all[i].Provisional
 		united.Coarse = united.Coarse || all[i].Coarse
 	}
 	united.Coverage = covered.Coverage()

@@ -15,7 +15,7 @@ import (
 func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 	op := p.Op
 	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
-	if at.Every == 0 || q.session.subtotals != nil {
+	if at.Every == 0 || q.session.bypassesCache {
 		return nil
 	}
 	var subjects []query.Subject
@@ -131,8 +131,10 @@ func (p *part) isCacheable() bool {
 		// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 		// report a source as disabled only because its series have not arrived yet.
 		return false
-	case p.outcome.Provisional, p.outcome.Coarse, p.op.Scraped && len(p.outcome.Coverage.Gaps) > 0:
+	case p.outcome.Coarse, p.outcome.Coverage.Misplaced():
 		return false
+	case p.op.Scraped: // Its holes omit the gaps.
+		return p.outcome.Coverage.Final()
 	}
-	return p.outcome.Coverage.LacksOnlyHoles()
+	return p.outcome.Coverage.FinalExceptGaps()
 }

@@ -177,10 +177,10 @@ func (c *churn) loseClusterLog() {
 func TestStatesOutliveAggregatorsDisksAndNodes(t *testing.T) {
 	t.Parallel()
 	withStory(t, 0, func(c *churn) {
-		if _, covered := c.podsBetween(470, 481); covered.Asked != 0 || covered.Answered != 3 || !covered.Complete() {
+		if _, covered := c.podsBetween(470, 481); covered.Asked != 0 || covered.Answered != 3 || !covered.WholeExceptSampleGaps() {
 			t.Errorf("the present is not served from memory: %+v", covered)
 		}
-		if _, covered := c.podsBetween(60, 360); covered.Asked != 1 || !covered.Complete() {
+		if _, covered := c.podsBetween(60, 360); covered.Asked != 1 || !covered.WholeExceptSampleGaps() {
 			t.Errorf("only the log of node-1 should be read at its agent: %+v", covered)
 		}
 		c.wantStory()

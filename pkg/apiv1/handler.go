@@ -128,7 +128,7 @@ func (h *handler) pods(c *gin.Context) {
 	}
 	defer a.Close()
 	h.readState(c.Request.Context(), a)
-	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() && a.selection == nil && !a.hasState() {
+	if err := a.reader.Unknown(); err != nil && a.Coverage.WholeExceptSampleGaps() && a.selection == nil && !a.hasState() {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
@@ -212,7 +212,7 @@ func (h *handler) run(c *gin.Context, a *response) bool {
 // checkCoverage returns an error if fewer nodes are covered than the partial
 // parameter requires.
 func (p *params) checkCoverage(c *coverage.Coverage) error {
-	if share := c.Share(); share >= p.partial && (p.partial < 1 || c.Complete()) {
+	if share := c.Share(); share >= p.partial && (p.partial < 1 || c.WholeExceptSampleGaps()) {
 		return nil
 	}
 	lost := ""
@@ -247,7 +247,7 @@ func (h *handler) respond(c *gin.Context, a *response, render func(*renderer, *r
 // writeHeader sends the header of a successful response. It returns false if
 // the status is 304, which has no body.
 func writeHeader(c *gin.Context, a *query.Result) bool {
-	if a.Tag == "" || !a.Coverage.Complete() {
+	if a.Tag == "" || !a.Coverage.WholeExceptSampleGaps() {
 		// An incomplete result is not cacheable: more nodes may turn out to be
 		// unreadable during rendering.
 		c.Header("Cache-Control", "no-store")

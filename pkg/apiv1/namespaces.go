@@ -50,7 +50,7 @@ func (h *handler) namespaces(c *gin.Context) {
 		return
 	}
 	defer a.Close()
-	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() {
+	if err := a.reader.Unknown(); err != nil && a.Coverage.WholeExceptSampleGaps() {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
@@ -69,7 +69,7 @@ func (h *handler) sumOnNodes(c *gin.Context, a *response) (served bool) {
 	err := h.cfg.Sums.Sum(c.Request.Context(), a.request, func(found *SumResult) {
 		if err := a.params.checkCoverage(&found.Coverage); err != nil {
 			writeError(c.Writer, err, &found.Coverage)
-		} else if served = len(found.Totals) > 0 || a.request.Namespace == "" || !found.Coverage.Complete(); served {
+		} else if served = len(found.Totals) > 0 || a.request.Namespace == "" || !found.Coverage.WholeExceptSampleGaps(); served {
 			a.Result = &query.Result{Coverage: found.Coverage}
 			h.respond(c, a, func(r *renderer, a *response) { r.namespaces(a, slices.Values(found.Totals)) })
 		}

@@ -151,7 +151,7 @@ func (s *selection) apply(r *query.Result) {
 		}
 	}
 	r.Tag = "" // labels may change within a slot
-	if s.coverage.Complete() {
+	if s.coverage.WholeExceptSampleGaps() {
 		return
 	}
 	var both coverage.Union

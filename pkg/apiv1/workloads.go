@@ -58,7 +58,7 @@ func (h *handler) workloads(c *gin.Context) {
 	if !p.accept(c, &a.Coverage, nil) {
 		return
 	}
-	if q.Namespace != "" && len(a.Workloads) == 0 && a.Coverage.Complete() {
+	if q.Namespace != "" && len(a.Workloads) == 0 && a.Coverage.WholeExceptSampleGaps() {
 		err := query.Errorf(query.NotFound, "namespace %q had no pod in this period", q.Namespace)
 		if q.Workload.Name != "" {
 			err = query.Errorf(query.NotFound, "%s %q in namespace %q had no pod in this period", q.Workload.Kind, q.Workload.Name, q.Namespace)

@@ -137,7 +137,7 @@ func TestFailedNodesAreNotAsked(t *testing.T) {
 		r.due()
 		r.ask("bad", "good")
 		r.ask("bad", "good")
-		if !r.c.Complete() || len(r.probed()) != 0 {
+		if !r.c.WholeExceptSampleGaps() || len(r.probed()) != 0 {
 			t.Errorf("missing %v, probed %q", r.missed, r.probed())
 		}
 	})
@@ -216,7 +216,7 @@ func TestOneNodeIsAlwaysAsked(t *testing.T) {
 		r.ask("good")
 		r.is("bad", coverage.Refused, "2 failures in a row")
 		r.nodes.set("bad", nil)
-		if c := one(); !c.Complete() {
+		if c := one(); !c.WholeExceptSampleGaps() {
 			t.Errorf("%+v", c)
 		}
 		r.ask("bad", "good")
@@ -402,7 +402,7 @@ func TestProbesAreShared(t *testing.T) {
 		var asked sync.WaitGroup
 		for range 2 {
 			asked.Go(func() {
-				if _, c := ask(t.Context(), r.f, r.nodes, r.all, time.Minute); !c.Complete() {
+				if _, c := ask(t.Context(), r.f, r.nodes, r.all, time.Minute); !c.WholeExceptSampleGaps() {
 					t.Errorf("%+v", c)
 				}
 			})

@@ -207,7 +207,7 @@ func BenchmarkDo(b *testing.B) {
 			reserve(600)
 			return nil
 		})
-		if c := coverageOf(all, results); !c.Complete() {
+		if c := coverageOf(all, results); !c.WholeExceptSampleGaps() {
 			b.Fatal("incomplete")
 		}
 	}

@@ -32,6 +32,7 @@ type Result struct {
 // Narrow reduces the coverage of one node to the scrapes that could have changed the result of an operation. It also
 // adds the missed scrapes that only the history of targets shows. covered must describe that node alone.
 func (c *Checker) Narrow(covered *coverage.Coverage, o *eval.Operation, node *replicas.Node, reply Reply) Result {
+	covered.Provisional = len(covered.Missing) > 0
 	outage, omitted := c.Outage(node)
 	n := nodeCheck{Checker: c, operation: o, node: node, covered: covered, withoutZeros: omitted}
 	switch {

@@ -230,6 +230,9 @@ func TestNarrow(t *testing.T) {
 				if got := describe(&c, result); !slices.Equal(got, tt.want) {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
+				if want := len(tt.before.Missing) > 0; c.Provisional != want {
+					t.Errorf("Provisional is %t, want %t", c.Provisional, want)
+				}
 				if c.Expected != 1 || c.Answered+len(c.Missing) != 1 {
 					t.Errorf("the node is not counted once: %+v", c)
 				}

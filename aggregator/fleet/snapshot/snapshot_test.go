@@ -210,7 +210,7 @@ func TestNodesComeAndGo(t *testing.T) {
 		if v = s.Current(t.Context()); v.stats.locations != 0 || nodes(v) != 0 {
 			t.Errorf("%d places, %d nodes of a fleet of nobody", v.stats.locations, nodes(v))
 		}
-		if c := v.Coverage(nil); !c.Complete() || c.Expected != 0 {
+		if c := v.Coverage(nil); !c.WholeExceptSampleGaps() || c.Expected != 0 {
 			t.Errorf("coverage %+v", c)
 		}
 	})

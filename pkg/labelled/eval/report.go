@@ -70,9 +70,6 @@ type Outcome struct {
 	Moved bool
 	// SharedOrigins has those origins, sorted. It is nil if they are too many, and any series may then have moved.
 	SharedOrigins []uint64
-	// Provisional is set if scraped series were computed without a node that may return. The coverage omits such a node
-	// while Kubernetes reports it as down, but it may have gone on scraping.
-	Provisional bool
 	// Coarse is set if any [Miss] is. The holes then cannot be narrowed.
 	Coarse bool
 }

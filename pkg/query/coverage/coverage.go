@@ -94,7 +94,7 @@ type Unsupported struct {
 }
 
 // A Coverage records how many nodes should have responded, and which did not.
-// The zero Coverage is complete.
+// The zero Coverage is [Coverage.Whole].
 type Coverage struct {
 	// Expected counts the nodes that should have responded, Asked those that
 	// were queried, and Answered those that responded in full.
@@ -135,6 +135,10 @@ type Coverage struct {
 	// The record reaches back for the retention at most. KnownSince is set only if the
 	// queried range starts before it, and does not make the coverage incomplete.
 	KnownSince int64
+	// Provisional is set if scraped series were computed without a node that may return. The coverage omits such a node
+	// while Kubernetes reports it as down, but it may have gone on scraping. Only [Coverage.Final] and
+	// [Coverage.FinalExceptGaps] depend on it, and the HTTP API omits it.
+	Provisional bool
 	// Unsupported lists the nodes that cannot run the agent, sorted by name. It
 	// is set only for queries to all nodes. No count includes these nodes. The
 	// slice must not be modified.
@@ -165,6 +169,7 @@ func (c *Coverage) Add(other *Coverage) {
 	c.Asked += other.Asked
 	c.Answered += other.Answered
 	c.FromCopies += other.FromCopies
+	c.Provisional = c.Provisional || other.Provisional
 	c.Nodes = append(c.Nodes, other.Nodes...)
 	c.Missing = append(c.Missing, other.Missing...)
 	c.Behind = append(c.Behind, other.Behind...)
@@ -205,20 +210,6 @@ func (c *Coverage) HideNodes() {
 // Lacking returns the nodes that lack samples for some or all of the queried
 // range, except for those in Lost. A node may occur twice.
 func (c *Coverage) Lacking() []Missing { return slices.Concat(c.Missing, c.Behind, c.Gaps) }
-
-// Complete reports whether every expected node responded and nothing is lost, unwatched or uncollected.
-func (c *Coverage) Complete() bool {
-	return len(c.Missing) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 && c.Answered >= c.Expected
-}
-
-// Whole reports whether the coverage is complete, and no node lacks samples.
-func (c *Coverage) Whole() bool { return c.Complete() && len(c.Behind)+len(c.Gaps) == 0 }
-
-// LacksOnlyHoles reports whether [Holes] describes all that the result lacks. Other data may appear as soon as
-// an agent responds.
-func (c *Coverage) LacksOnlyHoles() bool {
-	return len(c.Missing)+len(c.Behind) == 0 && c.Answered >= c.Expected && !c.Misplaced()
-}
 
 // Share returns the share of the expected nodes that responded and have no lost,
 // unwatched or uncollected period, from 0 to 1.
@@ -285,7 +276,7 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		Uncollected          []Absence       `json:"uncollected,omitempty"`
 		UncollectedNotListed int             `json:"uncollectedNotListed,omitempty"`
 	}{
-		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps), c.GapPeriods,
+		c.Expected, c.Asked, c.Answered, c.WholeExceptSampleGaps(), missing, nil, behind, len(more), gaps, len(moreGaps), c.GapPeriods,
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
 		c.FromCopies, lost[:lostListed], len(lost) - lostListed, c.LostNodes(), c.KnownSince,
 		unwatched[:unwatchedListed], len(unwatched) - unwatchedListed,

@@ -22,7 +22,7 @@ func TestJSON(t *testing.T) {
 
 func TestUnsupportedJSON(t *testing.T) {
 	c := Coverage{Expected: 1, Asked: 1, Answered: 1, Unsupported: []Unsupported{{"win-1", `no "Linux"`}, {"win-2", "no Linux"}}}
-	if !c.Complete() || c.Share() != 1 {
+	if !c.WholeExceptSampleGaps() || c.Share() != 1 {
 		t.Error("not complete")
 	}
 	const want = `{"expected":1,"asked":1,"answered":1,"complete":true,"missing":[],"unsupported":[{"node":"win-1","reason":"no \"Linux\""},{"node":"win-2","reason":"no Linux"}]}`
@@ -84,12 +84,12 @@ func TestListIsBounded(t *testing.T) {
 
 func TestLose(t *testing.T) {
 	c := Coverage{Expected: 2, Asked: 2, Answered: 2}
-	if !c.Complete() || c.Share() != 1 {
+	if !c.WholeExceptSampleGaps() || c.Share() != 1 {
 		t.Fatal("not complete")
 	}
 	c.MarkMissing(Missing{Node: "a", Outcome: Truncated})
 	c.MarkMissing(Missing{Node: "a", Outcome: Truncated})
-	if c.Complete() || c.Share() != .5 || len(c.Missing) != 1 {
+	if c.WholeExceptSampleGaps() || c.Share() != .5 || len(c.Missing) != 1 {
 		t.Fatalf("%+v", c)
 	}
 }

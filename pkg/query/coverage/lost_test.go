@@ -36,8 +36,8 @@ func TestShareCountsEachNodeOnce(t *testing.T) {
 	if c.HideNodes(); named != .5 || c.Share() != .5 {
 		t.Errorf("share %v, hidden %v, want 0.5", named, c.Share())
 	}
-	if c := (Coverage{Expected: 1, Answered: 1, Lost: []Absence{{Node: "a", From: 0, To: 15, Why: NoCopy}}}); c.Complete() || c.Share() != 0 {
-		t.Errorf("complete %v, share %v", c.Complete(), c.Share())
+	if c := (Coverage{Expected: 1, Answered: 1, Lost: []Absence{{Node: "a", From: 0, To: 15, Why: NoCopy}}}); c.WholeExceptSampleGaps() || c.Share() != 0 {
+		t.Errorf("complete %v, share %v", c.WholeExceptSampleGaps(), c.Share())
 	}
 }
 

@@ -21,8 +21,8 @@ func TestUncollected(t *testing.T) {
 		if got := c.UncollectedText(); got != "the result lacks series of "+text {
 			t.Errorf("got %q, want %q", got, text)
 		}
-		if c.Complete() || c.Covered() != 1000 || c.Incomplete() != 5000 {
-			t.Errorf("complete %t, %d nodes covered, %d incomplete", c.Complete(), c.Covered(), c.Incomplete())
+		if c.WholeExceptSampleGaps() || c.Covered() != 1000 || c.Incomplete() != 5000 {
+			t.Errorf("complete %t, %d nodes covered, %d incomplete", c.WholeExceptSampleGaps(), c.Covered(), c.Incomplete())
 		}
 		if got := string(c.AppendJSON(nil)); !strings.HasSuffix(got, inJSON) {
 			t.Errorf("%s does not end with %s", got, inJSON)

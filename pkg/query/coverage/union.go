@@ -27,7 +27,7 @@ type Union struct {
 	uncollected           absenceSet
 	fromCopies            int // the largest count
 	knownSince            int64
-	hidden                bool
+	hidden, provisional   bool
 }
 
 // An absenceSet has each absence once, although many queries may report it.
@@ -58,6 +58,7 @@ func (u *Union) Add(c *Coverage) {
 	u.expected = max(u.expected, c.Expected)
 	u.fromCopies = max(u.fromCopies, c.FromCopies)
 	u.knownSince = max(u.knownSince, c.KnownSince)
+	u.provisional = u.provisional || c.Provisional
 	for _, l := range c.Lost {
 		u.nodes[l.Node] = true
 	}
@@ -129,6 +130,7 @@ func (u *Union) Coverage() Coverage {
 	c.Lost = u.lost.merged()
 	c.FromCopies = u.fromCopies
 	c.KnownSince = u.knownSince
+	c.Provisional = u.provisional
 	c.Unwatched = u.unwatched.merged()
 	c.Uncollected = u.uncollected.merged()
 	if u.hidden {

@@ -13,7 +13,7 @@ func TestUnwatched(t *testing.T) {
 	const job = `{"kind":"Job","from":0,"to":60,"why":"forbidden"}`
 	check := func(want string) {
 		t.Helper()
-		if got := string(c.AppendJSON(nil)); !strings.Contains(got, `"unwatched":[`+want+`]`) || c.Complete() || c.Share() != .5 {
+		if got := string(c.AppendJSON(nil)); !strings.Contains(got, `"unwatched":[`+want+`]`) || c.WholeExceptSampleGaps() || c.Share() != .5 {
 			t.Errorf("got %s with the share %v, want %s", got, c.Share(), want)
 		}
 	}

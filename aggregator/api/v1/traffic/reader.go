@@ -63,11 +63,11 @@ type Revisions interface {
 	Revisions(ctx context.Context, q apiv1.WorkloadRequest) ([]apiv1.Revision, coverage.Coverage, error)
 }
 
-// revisionsIn returns those of a workload in a period, and reports whether all nodes have responded.
+// revisionsIn returns the revisions of a workload in a period, and reports whether none can be missing.
 func (r *reader) revisionsIn(ctx context.Context, from Revisions, w *apiv1.Workload, p period.Period) (_ []apiv1.Revision, isWhole bool) {
 	deadline, _ := ctx.Deadline()
 	owner := state.Owner{Kind: state.Kind(w.Kind), Name: w.Name}
 	all, covered, err := from.Revisions(ctx, apiv1.WorkloadRequest{Namespace: w.Namespace, Workload: owner, From: p.From, To: p.To, Timeout: time.Until(deadline)})
 	r.err = cmp.Or(r.err, err)
-	return all, len(covered.Missing) == 0
+	return all, covered.Whole()
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // searchEvery is the interval of a [LeakSearch]. A leak takes an hour to show.
@@ -35,8 +34,6 @@ func risingQuery(of selector) string {
 	return fmt.Sprintf("max by (node, namespace, pod, container) (deriv(%s[1h]) > %d)", of.of("container_memory_rss"), leastRate)
 }
 
-func isComplete(c *coverage.Coverage) bool { return c.Complete() && len(c.Lacking()) == 0 }
-
 // Due implements alert.Companion.
 func (s *LeakSearch) Due(at time.Time) (_ promql.Query, ok bool) {
 	last := s.last.Load()
@@ -48,7 +45,7 @@ func (s *LeakSearch) Accept(at time.Time, r promql.BatchResult) {
 	found := &rising{at: at}
 	if r.Err == nil {
 		found.rates = valuesOf(r.Result)
-		found.complete = isComplete(&r.Result.Coverage)
+		found.complete = r.Result.Coverage.Whole()
 	}
 	s.last.Store(found)
 }
@@ -82,5 +79,5 @@ func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*
 	}
 	rates := r.values(ctx, risingQuery(of))
 	covered, err := r.finish()
-	return &rising{at: r.at, rates: rates, complete: isComplete(&covered)}, err
+	return &rising{at: r.at, rates: rates, complete: covered.Whole()}, err
 }

@@ -108,7 +108,7 @@ func (r *run) fetchKills(ctx context.Context) (kills []events.Event, note string
 		note = fmt.Sprintf("only the last %d of %d kills were read", len(list.Events), list.Total)
 	case len(covered.Missing) > 0:
 		note = "the last hour of " + obs.Count(len(covered.Missing), "node") + " could not be read, so earlier kills may be missing"
-	case !covered.Complete():
+	case !covered.WholeExceptSampleGaps():
 		note = "a part of the last hour is not recorded, so earlier kills may be missing"
 	}
 	return list.Events, note, err

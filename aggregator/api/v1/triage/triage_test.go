@@ -209,7 +209,7 @@ func TestThrottling(t *testing.T) {
 				for _, u := range list.Unchecked {
 					fmt.Fprint(&got, u.Types, ": ", u.Why)
 				}
-				if err != nil || !covered.Complete() || got.String() != tt.want {
+				if err != nil || !covered.WholeExceptSampleGaps() || got.String() != tt.want {
 					t.Errorf("got %q, %v and %+v, want %q", &got, err, covered, tt.want)
 				}
 			})

@@ -69,7 +69,7 @@ func (r *run) fetchVolumes(ctx context.Context) (full []problems.Volume, note st
 	switch {
 	case total > len(full):
 		note = fmt.Sprintf("only %d of %d full volumes were read", len(full), total)
-	case missing > 0:
+	case !covered.AllResponded(), !earlier.AllResponded():
 		note = "the volumes of " + obs.Count(missing, "node") + " could not be read"
 	}
 	return full, note, err

@@ -79,7 +79,7 @@ func lacking(c *coverage.Coverage) error {
 		return fmt.Errorf("%s did not respond", obs.Count(len(c.Missing), "node"))
 	case len(c.Unwatched) > 0:
 		return fmt.Errorf("no states of %s", c.Unwatched[0].UnwatchedClause())
-	case !c.Complete():
+	case !c.WholeExceptSampleGaps():
 		return errors.New("a part of the history is lost")
 	default:
 		return nil

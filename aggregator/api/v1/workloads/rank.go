@@ -78,7 +78,7 @@ func (s *Source) probe(ctx context.Context, q states.Query, timeout time.Duratio
 		return top.ErrIncomplete
 	}
 	covered, err := s.Fleet.ParallelStates(ctx, q, timeout, add)
-	if err != nil || len(covered.Missing) > 0 {
+	if err != nil || !covered.AllResponded() {
 		return top.ErrIncomplete
 	}
 	return nil
@@ -107,7 +107,7 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			return s.probe(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)-q.Timeout/8, add)
 		}
 		second, err := s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
-		if len(second.Missing) > 0 {
+		if !second.AllResponded() {
 			var both coverage.Union
 			both.Add(covered)
 			both.Add(&second)

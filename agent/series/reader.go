@@ -103,7 +103,7 @@ func (r *reader) read(ctx context.Context, at location, f func(contents) error) 
 		defer r.store.mu.RUnlock()
 		return f(at.open)
 	}
-	if meta := r.store.metas.get(blockKey{r.node, at.id}); meta != nil {
+	if meta, ok := r.store.metas.Get(blockKey{r.node, at.id}); ok {
 		return f(lazyBlock{meta, r, at})
 	}
 	return r.readEncoded(at, block.Open, f)
@@ -118,7 +118,7 @@ func (r *reader) readEncoded(at location, open func(io.ReaderAt, int64) (*block.
 		}
 		switch {
 		case err == nil:
-			r.store.metas.put(blockKey{r.node, at.id}, b.Meta)
+			r.store.metas.add(blockKey{r.node, at.id}, b.Meta)
 		case errors.Is(err, block.ErrFormat):
 			r.store.metrics.invalid.Inc()
 			return nil

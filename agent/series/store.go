@@ -88,7 +88,7 @@ type run struct {
 
 // New returns a store. It does not access the disk.
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Store {
-	s := &Store{cfg: cfg, log: log, disk: obs.NewTransitionLog(log, "storage of series"), runs: map[labelled.Source]run{}}
+	s := &Store{cfg: cfg, log: log, disk: obs.NewTransitionLog(log, "storage of series"), runs: map[labelled.Source]run{}, metas: newMetaCache()}
 	// Sequence numbers give the order in which blocks were begun, also among the agents of a node. The
 	// random part separates agents that start at the same time.
 	s.seq = uint64(time.Now().UnixMilli())<<20 + rand.Uint64N(1<<19)
@@ -235,7 +235,7 @@ func (s *Store) write() {
 	s.mu.Unlock()
 
 	s.cfg.Own.Expire(horizon)
-	s.metas.expire()
+	s.metas.Expire()
 	var failed error
 	for _, b := range blocks {
 		if err := s.put(b); failed == nil {

@@ -37,11 +37,16 @@ func TestCachedExpressionsAreIndependent(t *testing.T) {
 	p := NewCachingParser()
 	for range 3 {
 		got, err := p.ParseExpr(text)
-		if err != nil || !reflect.DeepEqual(got, want) || p.get(text) == nil {
-			t.Fatalf("got %v, %v; cached: %v", got, err, p.get(text))
+		if err != nil || !reflect.DeepEqual(got, want) || !p.has(text) {
+			t.Fatalf("got %v, %v; cached: %v", got, err, p.has(text))
 		}
 		erase(got)
 	}
+}
+
+func (p *CachingParser) has(text string) bool {
+	_, ok := p.parsed.Get(text)
+	return ok
 }
 
 func TestFullCacheKeepsRecurringExpressions(t *testing.T) {
@@ -49,7 +54,7 @@ func TestFullCacheKeepsRecurringExpressions(t *testing.T) {
 		p := NewCachingParser()
 		isCached := func(text string) bool {
 			_, err := p.ParseExpr(text)
-			return err == nil && p.get(text) != nil
+			return err == nil && p.has(text)
 		}
 		for i := 0; isCached(fmt.Sprintf("x%01000d", i)); i++ {
 			if i > maxCachedBytes/1000 {

@@ -64,7 +64,7 @@ type server struct {
 	ring                Ring
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
-	rollups             eval.Rollups
+	rollups             *eval.RollupCache
 	short, medium, long queue
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds
@@ -139,7 +139,7 @@ func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 
 func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 	return &server{
-		cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
+		rollups: eval.NewRollupCache(), cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
 		short:   queue{turns: make(chan struct{}, shortTurns)},
 		medium:  queue{turns: make(chan struct{}, mediumTurns)},
 		long:    queue{turns: make(chan struct{}, longTurns)},

@@ -61,7 +61,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req *eval.Request) error {
 	progress := func() error { return s.progress(ctx, out) }
 	n := eval.Node{
-		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node, Rollups: &p.rollups,
+		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node, Rollups: p.rollups,
 		Progress: func() { _ = progress() }, // Run checks ctx.
 		Summary: &query.Stored{
 			Node: s.node, Progress: progress,

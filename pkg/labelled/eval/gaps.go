@@ -25,24 +25,24 @@ type Scrapes struct {
 
 // normalize repairs the sets of a decoded value, and reports whether the rest is valid.
 func (s *Scrapes) normalize() bool {
-	s.Gaps = bounded(s.Gaps)
-	s.Down = bounded(s.Down)
+	s.Gaps = validSet(s.Gaps)
+	s.Down = validSet(s.Down)
 	for _, misses := range s.Misses {
 		if len(misses) > maxMisses+1 {
 			return false
 		}
 		for i := range misses {
 			m := &misses[i]
-			m.Lacking = bounded(m.Lacking)
-			m.Slight = bounded(m.Slight)
-			m.Presumed = bounded(m.Presumed)
+			m.Lacking = validSet(m.Lacking)
+			m.Slight = validSet(m.Slight)
+			m.Presumed = validSet(m.Presumed)
 		}
 	}
 	return true
 }
 
-// bounded returns the valid set of some periods from the network.
-func bounded(all period.Set) period.Set { return period.Of(all...).Within(period.Period{To: Forever}) }
+// validSet returns the valid set of some periods from the network.
+func validSet(all period.Set) period.Set { return period.Of(all...).Within(period.Period{To: Forever}) }
 
 // unrecorded is the longest time for which a running agent has not recorded its scraping yet, in seconds. It
 // allows for a late tick.

@@ -33,7 +33,7 @@ type Node struct {
 	// Partial is set if Sources has only the result of [Operation.Inputs].
 	Partial bool
 	// Rollups, if not nil, lets operations with long windows reuse the work of earlier ones.
-	Rollups *Rollups
+	Rollups *RollupCache
 	// Progress, if not nil, is called for each series that is read.
 	Progress func()
 
@@ -64,7 +64,7 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 		n.Rollups.expire()
 	}
 	n = n.withStoredReach(report.Collections)
-	n.vacancies = overlapping(bounded(r.Vacancies), r.Period(n.Resolution))
+	n.vacancies = overlapping(validSet(r.Vacancies), r.Period(n.Resolution))
 	if err := n.beginChecks(ctx, r, &report); err != nil {
 		return Report{}, err
 	}
@@ -128,7 +128,7 @@ func (n *Node) beginChecks(ctx context.Context, r *Request, report *Report) erro
 		n.Sources = new(Memory)
 	}
 	gaps, final, err := n.findGaps(ctx, report, needed)
-	n.unsaved = slotsOfCrashes(gaps, final).Union(bounded(r.Outage.Unsynced))
+	n.unsaved = slotsOfCrashes(gaps, final).Union(validSet(r.Outage.Unsynced))
 	report.Scrapes = &Scrapes{Gaps: gaps, Down: r.Outage.within(gaps, final), Misses: map[int][]Miss{}}
 	return err
 }

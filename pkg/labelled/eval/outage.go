@@ -53,7 +53,7 @@ func (o *Outage) validate() error {
 // within returns the time in some gaps in which the node was down. If Kubernetes reported that soon after a gap began,
 // the node has been down since its last scrape. final has the periods of the agents' final batches.
 func (o *Outage) within(gaps, final period.Set) period.Set {
-	reported := bounded(o.Down)
+	reported := validSet(o.Down)
 	var all []period.Period
 	for _, gap := range gaps {
 		stopped := gap.From

@@ -32,7 +32,8 @@ var errTooManyRollups = errors.New("the operation has too many series for rollup
 // usesRollups reports whether a node computes an aggregate from rollups, one step at a time.
 func (n *Node) usesRollups(o *Operation) bool {
 	isLong := o.Window/minRollupWindow >= time.Duration(o.Steps()) && o.Steps() <= maxRollupSteps
-	return n.Rollups != nil && o.Scraped && isLong && o.Lookback == 0 && o.Function.SupportsRollups()
+	isSupported := o.Scraped && o.Lookback == 0 && o.Function.SupportsRollups()
+	return n.Rollups != nil && isLong && isSupported
 }
 
 // A span is the time (from, to], in Unix milliseconds.
@@ -89,16 +90,14 @@ type rollupRead struct {
 // readRollups returns the function's values for each series of an aggregate. It may fail with errTooManyRollups.
 func (n *Node) readRollups(ctx context.Context, o *Operation, ended int64) ([]*Group, error) {
 	r := rollupRead{Operation: o, node: n, ended: ended, key: rollupKey{node: n.Name, selection: o.Selection()}, index: map[labels.Labels]int{}}
-	note := r.key
-	note.tooMany.window = o.Window
-	note.tooMany.day = o.End / (24 * time.Hour).Milliseconds()
-	if _, noted := n.Rollups.get(note); noted {
+	window := windowKey{node: n.Name, selection: r.key.selection, window: o.Window, day: o.End / (24 * time.Hour).Milliseconds()}
+	if _, isOversized := n.Rollups.oversized.Get(window); isOversized {
 		return nil, errTooManyRollups
 	}
 	for step := range o.Steps() {
 		err := r.setStep(ctx, step)
 		if errors.Is(err, errTooManyRollups) {
-			n.Rollups.put(note, nil)
+			n.Rollups.oversized.Put(window, struct{}{}, 1)
 		}
 		if err != nil {
 			return nil, err
@@ -158,7 +157,7 @@ func (r *rollupRead) indexOf(series labels.Labels) int {
 // rollupsOf returns the series that have a value in a span.
 func (r *rollupRead) rollupsOf(ctx context.Context, s span) ([]seriesRollup, error) {
 	r.key.span = s
-	found, kept := r.node.Rollups.get(r.key)
+	found, kept := r.node.Rollups.spans.Get(r.key)
 	if kept {
 		return found, nil
 	}

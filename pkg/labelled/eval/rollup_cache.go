@@ -1,104 +1,99 @@
 package eval
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 )
 
 const (
-	// maxRollupBytes limits a [Rollups]. That is two weeks of about 2000 series. Queries read spans in order, so evicting the
-	// least recently used would keep none that the next one needs.
+	// maxRollupBytes limits a [RollupCache]. That is two weeks of about 2000 series.
 	maxRollupBytes = 8 << 20
-	// spanBytes is the memory of a span without its series, and rollupBytes that of a series without its labels.
+	// spanBytes is the memory of a span without its series, and rollupBytes the memory of a series without its labels.
 	spanBytes, rollupBytes = 192, 96
-	// rollupsLifetime is how long an unused span is kept.
-	rollupsLifetime = 16 * time.Minute
+	// maxOversized limits the operations that a cache remembers as having too many series, to about 200 KiB.
+	maxOversized = 1024
+	// rollupLifetime is how long an unused span is kept.
+	rollupLifetime = 16 * time.Minute
 )
 
-// Rollups keeps the spans of long windows between requests. The zero value is empty. It is safe for concurrent use.
-type Rollups struct {
-	mu    sync.Mutex
-	spans map[rollupKey]*keptSpan
+// A RollupCache keeps the spans of long windows between requests. It is safe for concurrent use.
+type RollupCache struct {
+	spans *bounded.Map[rollupKey, []seriesRollup]
+	// oversized has the windows that had too many series for rollups.
+	oversized *bounded.Map[windowKey, struct{}]
+
+	mu sync.Mutex
 	// labels lets all spans of a series share one copy.
-	labels  map[labels.Labels]labels.Labels
-	bytes   int
-	expired time.Time
+	labels     map[labels.Labels]labels.Labels
+	labelBytes int
 }
 
+// A rollupKey identifies the series of a selector in one span.
 type rollupKey struct {
 	node      string
 	selection Selection
 	span      span
-	// tooMany is set instead of span for the note that a window has had too many series on a day.
-	tooMany struct {
-		window time.Duration
-		day    int64
-	}
 }
 
-type keptSpan struct {
-	series []seriesRollup
-	used   time.Time
+// A windowKey identifies the windows of a selector that end on one day.
+type windowKey struct {
+	node      string
+	selection Selection
+	window    time.Duration
+	day       int64
 }
 
-// get returns the series of a span, which must not be modified.
-func (d *Rollups) get(key rollupKey) (_ []seriesRollup, ok bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	kept := d.spans[key]
-	if kept == nil {
-		return nil, false
+// NewRollupCache returns an empty cache.
+func NewRollupCache() *RollupCache {
+	return &RollupCache{
+		spans:     bounded.NewMap[rollupKey, []seriesRollup](maxRollupBytes, rollupLifetime),
+		oversized: bounded.NewMap[windowKey, struct{}](maxOversized, rollupLifetime),
+		labels:    map[labels.Labels]labels.Labels{},
 	}
-	kept.used = time.Now()
-	return kept.series, true
 }
 
 // put keeps the series of a span, unless there is no room.
-func (d *Rollups) put(key rollupKey, series []seriesRollup) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.bytes >= maxRollupBytes || d.spans[key] != nil {
+func (c *RollupCache) put(key rollupKey, series []seriesRollup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.spans.Size()+c.labelBytes >= maxRollupBytes {
 		return
-	}
-	if d.spans == nil {
-		d.spans = map[rollupKey]*keptSpan{}
-		d.labels = map[labels.Labels]labels.Labels{}
 	}
 	series = slices.Clone(series)
-	d.count(series)
 	for i := range series {
-		series[i].labels = d.labels[series[i].labels]
+		series[i].labels = c.intern(series[i].labels)
 	}
-	d.spans[key] = &keptSpan{series, time.Now()}
+	c.spans.Put(key, series, spanBytes+len(series)*rollupBytes)
 }
 
-// count adds the memory of a span, and its labels.
-func (d *Rollups) count(series []seriesRollup) {
-	d.bytes += spanBytes + len(series)*rollupBytes
-	for _, s := range series {
-		if _, known := d.labels[s.labels]; !known {
-			d.labels[s.labels] = s.labels
-			d.bytes += rollupBytes + int(s.labels.ByteSize())
-		}
+// intern returns the shared copy of some labels. The caller holds c.mu.
+func (c *RollupCache) intern(series labels.Labels) labels.Labels {
+	if shared, known := c.labels[series]; known {
+		return shared
 	}
+	c.labels[series] = series
+	c.labelBytes += rollupBytes + int(series.ByteSize())
+	return series
 }
 
-// expire drops the unused spans, at most once a minute.
-func (d *Rollups) expire() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if time.Since(d.expired) < time.Minute {
+// expire drops the unused spans and their labels, at most once a minute.
+func (c *RollupCache) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.oversized.Expire()
+	if !c.spans.Expire() {
 		return
 	}
-	d.expired = time.Now()
-	maps.DeleteFunc(d.spans, func(_ rollupKey, kept *keptSpan) bool { return time.Since(kept.used) > rollupsLifetime })
-	d.labels = map[labels.Labels]labels.Labels{}
-	d.bytes = 0
-	for _, kept := range d.spans {
-		d.count(kept.series)
+	c.labels = map[labels.Labels]labels.Labels{}
+	c.labelBytes = 0
+	for _, series := range c.spans.Values() {
+		for _, s := range series {
+			c.intern(s.labels)
+		}
 	}
 }

@@ -67,7 +67,7 @@ func (s *countedStore) Select(_ context.Context, start, end int64, _ []*labels.M
 }
 
 // compare checks that rollups do not change a result, and returns the share of the points that is still read.
-func (s *countedStore) compare(t *testing.T, rollups *Rollups, o Operation) float64 {
+func (s *countedStore) compare(t *testing.T, rollups *RollupCache, o Operation) float64 {
 	t.Helper()
 	o.Kind = Aggregate
 	o.Scraped = true
@@ -92,7 +92,7 @@ func TestLongWindowsAreIncremental(t *testing.T) {
 		"count_over_time", "present_over_time", "changes", "resets",
 	} {
 		s := newCountedStore(3, 6*daySeconds)
-		rollups := new(Rollups)
+		rollups := NewRollupCache()
 		at := func(second int64) Operation {
 			return Operation{Function: f, Window: 4 * 24 * time.Hour, Start: (firstDay + second) * 1000, End: (firstDay + second) * 1000}
 		}
@@ -116,5 +116,5 @@ func TestLongWindowsAreIncremental(t *testing.T) {
 
 func TestLongWindowOfTooManySeries(t *testing.T) {
 	const end = (firstDay + 600) * 1000
-	newCountedStore(maxRollupSeries+1, 600).compare(t, new(Rollups), Operation{Function: "increase", Window: minRollupWindow, Start: end, End: end, Operator: aggregate.Sum})
+	newCountedStore(maxRollupSeries+1, 600).compare(t, NewRollupCache(), Operation{Function: "increase", Window: minRollupWindow, Start: end, End: end, Operator: aggregate.Sum})
 }

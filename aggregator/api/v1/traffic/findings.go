@@ -2,10 +2,10 @@ package traffic
 
 import (
 	"context"
-	"maps"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -70,25 +70,24 @@ func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) findin
 	return finding{isKnown: true, expires: now.Add(longUse)}
 }
 
+// findings returns the cache of findings.
+func (s *Rollouts) findings() *bounded.Map[rollout, finding] {
+	s.once.Do(func() { s.cache = bounded.NewMap[rollout, finding](maxFindings, recentRollout) })
+	return s.cache
+}
+
 func (s *Rollouts) recall(of rollout) finding {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.findings[of]
+	f, _ := s.findings().Get(of)
+	return f
 }
 
 func (s *Rollouts) remember(of rollout, f finding) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.findings == nil {
-		s.findings = map[rollout]finding{}
+	if s.findings().Put(of, f, 1) {
+		return
 	}
-	if len(s.findings) >= maxFindings { // Of expired findings, only problems are still needed.
-		maps.DeleteFunc(s.findings, func(r rollout, f finding) bool {
-			return r.age() > recentRollout || f.verdict == "" && time.Now().After(f.expires)
-		})
-	}
-	if len(s.findings) >= maxFindings {
-		clear(s.findings)
-	}
-	s.findings[of] = f
+	s.findings().DeleteFunc(func(r rollout, f finding) bool {
+		isNeeded := f.verdict != "" || time.Now().Before(f.expires) // A problem remains until it is disproved.
+		return !isNeeded || r.age() > recentRollout
+	})
+	s.findings().Put(of, f, 1)
 }

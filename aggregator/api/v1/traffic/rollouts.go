@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -43,8 +44,8 @@ type Rollouts struct {
 	// Log receives panics.
 	Log *slog.Logger
 
-	mu       sync.Mutex
-	findings map[rollout]finding
+	once  sync.Once
+	cache *bounded.Map[rollout, finding]
 }
 
 // A rollout is one as the callers with some rights see it.

@@ -187,13 +187,8 @@ func (n *needs) machineSelectors(c Catalogue) (count int) {
 
 // lacks returns what the rule needs and cannot get at present. hidden is like that field.
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidden []probe) (all []promql.Lack) {
-	missing := n.unknown
-	if c.Scraped() == nil {
-		missing = slices.Concat(n.unknown, n.scrapable)
-		slices.Sort(missing)
-		missing = slices.Compact(missing)
-	}
-	for _, name := range missing {
+	names := recording.Inputs{Unknown: n.unknown, Scrapable: n.scrapable}
+	for _, name := range names.Missing(c.Scraped() != nil) {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}
 	for _, text := range n.ofOwnMetrics {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -45,6 +46,11 @@ func Present(label string) *labels.Matcher {
 	return labels.MustNewMatcher(labels.MatchNotEqual, label, "")
 }
 
+// AnyOf is like [OneOf], but sorts the values and omits duplicates. Equal sets then give equal matchers.
+func AnyOf(label string, values ...string) *labels.Matcher {
+	return OneOf(label, slices.Compact(slices.Sorted(slices.Values(values))))
+}
+
 // OneOf returns a matcher for a list of values. If the list is empty, it matches nothing.
 func OneOf(label string, values []string) *labels.Matcher {
 	switch len(values) {
@@ -63,6 +69,17 @@ func alternatives(values []string) string {
 		quoted[i] = regexp.QuoteMeta(strings.ToValidUTF8(v, "\uFFFD")) // Invalid UTF-8 would not compile.
 	}
 	return strings.Join(quoted, "|")
+}
+
+// Matching returns the matcher label=~pattern. It panics if the pattern is invalid.
+func Matching(label, pattern string) *labels.Matcher {
+	return labels.MustNewMatcher(labels.MatchRegexp, label, pattern)
+}
+
+// Not returns the opposite of a matcher.
+func Not(m *labels.Matcher) *labels.Matcher {
+	inverse, _ := m.Inverse() // The pattern has compiled before.
+	return inverse
 }
 
 // Renamed returns the same condition on another label. It shares the compiled expression with m.
@@ -118,6 +135,22 @@ func (all Matchers) Without(names ...string) Matchers {
 
 // With returns a copy with more matchers.
 func (all Matchers) With(more ...*labels.Matcher) Matchers { return slices.Concat(all, more) }
+
+// plainName matches the names of metrics that PromQL accepts without quotes.
+var plainName = regexp.MustCompile(`^[a-zA-Z_:][a-zA-Z0-9_:]*$`)
+
+// Selector returns the matchers in the syntax of PromQL, for a metric. If metric is empty, the selector has no name.
+func (all Matchers) Selector(metric string) string {
+	var parts []string
+	if metric != "" && !plainName.MatchString(metric) {
+		parts = append(parts, strconv.Quote(metric))
+		metric = ""
+	}
+	for _, m := range all {
+		parts = append(parts, m.String())
+	}
+	return metric + "{" + strings.Join(parts, ", ") + "}"
+}
 
 // MarshalJSON implements [json.Marshaler].
 func (all Matchers) MarshalJSON() ([]byte, error) {

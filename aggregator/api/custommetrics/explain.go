@@ -95,9 +95,9 @@ func (r *request) describeUnknown() string {
 func (r *request) describeUnmatched(m candidate) string {
 	ms := r.matchersFor(m).Without(model.NameLabel)
 	if r.selected != nil { // One pod is enough of an example.
-		ms = r.series.With(oneOf(model.NamespaceLabel, r.namespace), oneOf(r.label, r.selected[0].Name))
+		ms = r.series.With(model.Equal(model.NamespaceLabel, r.namespace), model.Equal(r.label, r.selected[0].Name))
 	}
-	text := "there is no series " + m.metric + selectorOf(ms)
+	text := "there is no series " + ms.Selector(m.metric)
 	if m.isRate {
 		text += fmt.Sprintf(" with two samples in the last %v", prommodel.Duration(r.Window))
 	}

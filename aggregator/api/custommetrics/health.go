@@ -34,8 +34,7 @@ type target struct {
 // readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
 func (r *request) readTargets(ctx context.Context, ms model.Matchers, window time.Duration) (all []target, _ error) {
 	length := max(window+r.Window, labelled.ScrapedLifetime)
-	selector := selectorOf(ms.With(oneOf(model.NameLabel, targets.Up)))
-	result, err := r.evaluate(ctx, fmt.Sprintf("%s[%v]", selector, prommodel.Duration(length)))
+	result, err := r.evaluate(ctx, fmt.Sprintf("%s[%v]", ms.Selector(targets.Up), prommodel.Duration(length)))
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,6 @@
 package custommetrics
 
 import (
-	"regexp"
-	"slices"
-	"strings"
-
-	"github.com/prometheus/prometheus/model/labels"
 	kubelabels "k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
 
@@ -25,42 +20,16 @@ func matchersOf(s kubelabels.Selector) (all model.Matchers, _ error) {
 	for _, r := range requirements {
 		switch r.Operator() {
 		case selection.Equals, selection.DoubleEquals, selection.In:
-			all = append(all, oneOf(r.Key(), r.ValuesUnsorted()...))
+			all = append(all, model.AnyOf(r.Key(), r.ValuesUnsorted()...))
 		case selection.NotEquals, selection.NotIn:
-			all = append(all, noneOf(r.Key(), r.ValuesUnsorted()...))
+			all = append(all, model.Not(model.AnyOf(r.Key(), r.ValuesUnsorted()...)))
 		case selection.Exists:
-			all = append(all, noneOf(r.Key(), ""))
+			all = append(all, model.Present(r.Key()))
 		case selection.DoesNotExist:
-			all = append(all, oneOf(r.Key(), ""))
+			all = append(all, model.Equal(r.Key(), ""))
 		case selection.GreaterThan, selection.LessThan:
 			return nil, query.Errorf(query.Invalid, "the selector of a metric cannot compare numbers, as in %s", &r)
 		}
 	}
 	return all, nil
-}
-
-// oneOf returns a matcher of some values. If there are several, they must be valid UTF-8.
-func oneOf(label string, values ...string) *labels.Matcher {
-	values = slices.Compact(slices.Sorted(slices.Values(values)))
-	if len(values) == 1 {
-		return labels.MustNewMatcher(labels.MatchEqual, label, values[0])
-	}
-	for i, value := range values {
-		values[i] = regexp.QuoteMeta(value)
-	}
-	return labels.MustNewMatcher(labels.MatchRegexp, label, strings.Join(values, "|"))
-}
-
-func noneOf(label string, values ...string) *labels.Matcher {
-	inverse, _ := oneOf(label, values...).Inverse() // The pattern has compiled before.
-	return inverse
-}
-
-// selectorOf returns matchers as PromQL.
-func selectorOf(ms model.Matchers) string {
-	texts := make([]string, len(ms))
-	for i, m := range ms {
-		texts[i] = m.String()
-	}
-	return "{" + strings.Join(texts, ",") + "}"
 }

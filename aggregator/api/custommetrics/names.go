@@ -62,9 +62,9 @@ func isOfContainers(metric string) bool {
 
 // matchers selects the series of the metric that add up. A pod's own cgroup repeats the sum of its containers.
 func (m candidate) matchers() model.Matchers {
-	ms := model.Matchers{oneOf(model.NameLabel, m.metric)}
+	ms := model.Matchers{model.Equal(model.NameLabel, m.metric)}
 	if isOfContainers(m.metric) && !strings.HasPrefix(m.metric, "container_network_") {
-		ms = append(ms, noneOf(model.ContainerLabel, ""))
+		ms = append(ms, model.Present(model.ContainerLabel))
 	}
 	return ms
 }

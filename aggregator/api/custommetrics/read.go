@@ -70,7 +70,7 @@ func (r *request) matchersFor(m candidate) model.Matchers {
 }
 
 func (r *request) sum(ctx context.Context, m candidate) (*reading, error) {
-	operand := selectorOf(r.matchersFor(m))
+	operand := r.matchersFor(m).Selector("")
 	if m.isRate {
 		operand = fmt.Sprintf("rate(%s[%v])", operand, prommodel.Duration(r.Window))
 	}

@@ -72,7 +72,7 @@ func (r *request) selectObjects(selector kubelabels.Selector) error {
 	if err := r.Pods.Synced(); err != nil {
 		return err
 	}
-	named := noneOf(r.label, "")
+	named := model.Present(r.label)
 	switch {
 	case r.resource == podResource:
 		names := r.selectPods(selector)
@@ -80,14 +80,14 @@ func (r *request) selectObjects(selector kubelabels.Selector) error {
 			return query.Errorf(query.NotFound, "no running pod in the namespace %s matches %q", r.namespace, cmp.Or(r.name, selector.String(), "*"))
 		}
 		if len(names) <= maxListedPods {
-			named = oneOf(r.label, names...)
+			named = model.AnyOf(r.label, names...)
 		}
 	case !selector.Empty():
 		return query.Errorf(query.Invalid, "only pods can be selected by their labels; name one of the %s", r.resource)
 	case r.name != "":
-		named = oneOf(r.label, r.name)
+		named = model.Equal(r.label, r.name)
 	}
-	r.objects = model.Matchers{oneOf(model.NamespaceLabel, r.namespace)}
+	r.objects = model.Matchers{model.Equal(model.NamespaceLabel, r.namespace)}
 	if r.resource != namespaceResource || r.name != r.namespace {
 		r.objects = append(r.objects, named)
 	}

@@ -26,7 +26,7 @@ func (r *request) findWorkloads(ctx context.Context, found *reading) error {
 		found.window = r.Window
 	}
 	if r.isRecorded(found.candidate) {
-		of, err := r.rules.Inputs(selectorOf(found.matchers()))
+		of, err := r.rules.Inputs(found.matchers().Selector(""))
 		if err != nil {
 			return err
 		}
@@ -167,5 +167,5 @@ func (all workloadSet) matchers() model.Matchers {
 		namespaces = append(namespaces, s.Namespace)
 		jobs = append(jobs, s.Job)
 	}
-	return model.Matchers{oneOf(model.NamespaceLabel, namespaces...), oneOf(targets.JobLabel, jobs...)}
+	return model.Matchers{model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(targets.JobLabel, jobs...)}
 }

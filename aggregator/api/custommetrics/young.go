@@ -29,7 +29,7 @@ func (r *request) correctYoung(ctx context.Context, found *reading, young []targ
 	if isRecorded || len(young) == 0 {
 		return nil
 	}
-	series := selectorOf(r.matchersFor(found.candidate))
+	series := r.matchersFor(found.candidate).Selector("")
 	text := fmt.Sprintf("sum by (%q) (irate(%s[%v]) and %[2]s)", r.label, series, prommodel.Duration(r.Window))
 	result, err := r.evaluate(query.Within(ctx, r.namespace), text)
 	if err != nil {

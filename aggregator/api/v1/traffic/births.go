@@ -21,10 +21,10 @@ const (
 )
 
 // edges returns the terms for the sums and the numbers of the counter's series, in a window and at its start.
-func (f feed) edges(s selector, seconds int64) []string {
+func (f feed) edges(s model.Matchers, seconds int64) []string {
 	by := append(f.statusLabels(), f.tallyLabels()...)
-	highest := s.over("max_over_time", f.requests(), seconds)
-	earlier := fmt.Sprintf("%s offset %ds", s.of(f.requests()), seconds)
+	highest := over("max_over_time", s, f.requests(), seconds)
+	earlier := fmt.Sprintf("%s offset %ds", s.Selector(f.requests()), seconds)
 	return []string{
 		withSuffix(aggregation("sum", by, highest), highestSuffix),
 		withSuffix(aggregation("sum", by, earlier), earlierSuffix),

@@ -61,7 +61,7 @@ func (r *reader) addCharts(ctx context.Context, of reading, w *apiv1.Workload, p
 	}
 
 	timer := counter
-	timer.shape = r.shapeOf(ctx, f, all.with(labels.BucketLabel, labels.MatchNotEqual, "+Inf"), f.duration+"_bucket", of.during)
+	timer.shape = r.shapeOf(ctx, f, all.With(model.Not(model.Equal(labels.BucketLabel, "+Inf"))), f.duration+"_bucket", of.during)
 	if len(timer.shape) > 0 {
 		timer.ceiling = of.highestBound()
 		timer.add(apiv1.P95Figure, f.duration, timer.p95)
@@ -111,7 +111,7 @@ func (c *charter) statusLabels() []string {
 	return convention{statuses: c.shape.statuses(c.feed.convention)}.statusLabels()
 }
 
-func (c *charter) selector() selector {
+func (c *charter) selector() model.Matchers {
 	return c.feed.selector(c.workload, c.shape.endpoints(c.feed.convention))
 }
 
@@ -125,7 +125,7 @@ func (c *charter) errorRatio(by split) string {
 	}
 	var terms []string
 	for _, s := range statuses {
-		terms = append(terms, c.sum(c.selector().with(s.label, labels.MatchRegexp, s.failed), c.feed.requests(), kept))
+		terms = append(terms, c.sum(c.selector().With(model.Matching(s.label, s.failed)), c.feed.requests(), kept))
 	}
 	failed := strings.Join(terms, " or ")
 	if len(terms) > 1 {
@@ -156,8 +156,8 @@ func (c *charter) inSeconds(duration string) string {
 }
 
 // sum returns the rate of a counter by some labels, which may include revisionLabel.
-func (c *charter) sum(s selector, metric string, by []string) string {
-	rates := s.over("rate", metric, c.window)
+func (c *charter) sum(s model.Matchers, metric string, by []string) string {
+	rates := over("rate", s, metric, c.window)
 	ofPods := slices.DeleteFunc(append([]string{model.PodLabel}, by...), func(label string) bool { return label == revisionLabel })
 	isByRevision := slices.Contains(by, revisionLabel)
 	switch {
@@ -177,7 +177,7 @@ func (c *charter) withRevision(series string) string {
 	if c.feed.namesRevisions(c.workload) {
 		return fmt.Sprintf(`label_replace(%s, %q, "$1", "pod", ".+-(.+)-.+")`, series, revisionLabel)
 	}
-	pods := c.feed.scope.with(model.PodLabel, labels.MatchRegexp, podPattern(c.workload)).of("kube_pod_labels")
+	pods := c.feed.scope.With(model.Matching(model.PodLabel, podPattern(c.workload))).Selector("kube_pod_labels")
 	const hashes = `"label_controller_revision_hash", "label_pod_template_hash", "label_rollouts_pod_template_hash"`
 	return fmt.Sprintf(`%s * on (pod) group_left (%s) topk by (pod) (1, label_join(%s, %[2]q, "", %[4]s))`, series, revisionLabel, pods, hashes)
 }

@@ -25,7 +25,7 @@ type convention struct {
 	// mayHavePrefix allows names such as shop_http_requests_total.
 	mayHavePrefix bool
 	// where selects each inbound request once.
-	where selector
+	where model.Matchers
 	// A request has failed if any of its statuses shows that.
 	statuses []status
 	// endpoints are the labels that may name one. The first that the series have is shown.
@@ -135,5 +135,5 @@ var requestMetrics = sync.OnceValue(func() *labels.Matcher {
 		}
 		patterns = append(patterns, pattern)
 	}
-	return matching(model.NameLabel, strings.Join(patterns, "|"))
+	return model.Matching(model.NameLabel, strings.Join(patterns, "|"))
 })

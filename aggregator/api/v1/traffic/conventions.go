@@ -1,5 +1,7 @@
 package traffic
 
+import "github.com/rollcall-metrics/rollcall/pkg/model"
+
 import "slices"
 
 // The values of status labels. Only a fault of the server counts as an error, as in OpenTelemetry's semantic conventions.
@@ -82,31 +84,31 @@ var conventions = slices.Concat(
 			bucketsHint: "In Spring Boot, set management.metrics.distribution.percentiles-histogram.http.server.requests=true.",
 		},
 		{ // Micrometer: MetricCollectingServerInterceptor.
-			duration: "grpc_server_processing_duration_seconds", where: selector{`methodType="UNARY"`},
+			duration: "grpc_server_processing_duration_seconds", where: model.Matchers{model.Equal("methodType", "UNARY")},
 			statuses: []status{{"statusCode", grpcNames}}, endpoints: []string{"method", "exported_service", "service"}, probes: grpcProbes,
 		},
 		{ // Micrometer: DefaultGrpcServerObservationConvention.
-			duration: "grpc_server_seconds", where: selector{`rpc_type="UNARY"`},
+			duration: "grpc_server_seconds", where: model.Matchers{model.Equal("rpc_type", "UNARY")},
 			statuses: []status{{"grpc_status_code", grpcNames}}, endpoints: []string{"rpc_method", "rpc_service"}, probes: grpcProbes,
 		},
 		{ // go-grpc-middleware: providers/prometheus. The duration of a stream is no latency.
-			counter: "grpc_server_handled_total", duration: "grpc_server_handling_seconds", where: selector{`grpc_type=~"unary|UNARY"`},
+			counter: "grpc_server_handled_total", duration: "grpc_server_handling_seconds", where: model.Matchers{model.Matching("grpc_type", "unary|UNARY")},
 			statuses: []status{{"grpc_code", grpcGoNames}}, endpoints: []string{"grpc_method", "grpc_service"}, probes: grpcProbes,
 		},
 		{ // istio.io: reference/config/metrics. The code 0 usually means that the client has left.
 			proxy: "Istio", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
-			where:    selector{`reporter="destination"`},
+			where:    model.Matchers{model.Equal("reporter", "destination")},
 			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
 		},
 		{ // The same, in ambient mode.
 			proxy: "Istio's waypoint", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
-			where:    selector{`reporter="waypoint"`},
+			where:    model.Matchers{model.Equal("reporter", "waypoint")},
 			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
 			backends: []backend{{"destination_workload_namespace", "destination_workload", "NAME"}},
 		},
 		{ // linkerd.io: reference/proxy-metrics. 4191 is the proxy's own port.
 			proxy: "Linkerd", counter: "response_total", duration: "response_latency_ms", inMilliseconds: true,
-			where:    selector{`direction="inbound"`, `target_port!="4191"`},
+			where:    model.Matchers{model.Equal("direction", "inbound"), model.Not(model.Equal("target_port", "4191"))},
 			statuses: []status{{"classification", outcomes}, {"status_code", httpCodes}}, endpoints: []string{"route_name"}, probes: "probe",
 		},
 		{ // ingress-nginx: internal/ingress/metric/collectors/socket.go. Despite its help text, the duration is in seconds.
@@ -120,7 +122,7 @@ var conventions = slices.Concat(
 		},
 		{ // traefik: pkg/middlewares/metrics. For gRPC, it reports an error whenever the status is in a trailer.
 			proxy: "Traefik", counter: "traefik_service_requests_total", duration: "traefik_service_request_duration_seconds",
-			where:    selector{`protocol="http"`},
+			where:    model.Matchers{model.Equal("protocol", "http")},
 			statuses: []status{{"code", httpCodes}}, endpoints: []string{"exported_service", "service"},
 			backends: serviceBackends(`NAMESPACE-NAME-[^-]+@kubernetes(crd)?`),
 		},
@@ -136,7 +138,7 @@ var conventions = slices.Concat(
 		},
 		{ // envoy: cluster_stats.rst, with the clusters of Contour and Envoy Gateway.
 			proxy: "Envoy", counter: "envoy_cluster_upstream_rq_xx", duration: "envoy_cluster_upstream_rq_time", inMilliseconds: true,
-			where:    selector{`envoy_cluster_name=~".+_.+_[0-9]+|httproute/.+"`},
+			where:    model.Matchers{model.Matching("envoy_cluster_name", ".+_.+_[0-9]+|httproute/.+")},
 			statuses: []status{{"envoy_response_code_class", httpClasses}}, endpoints: []string{"envoy_cluster_name"},
 			backends: []backend{{"", "envoy_cluster_name", `NAMESPACE_NAME_[0-9]+|httproute/NAMESPACE/NAME/rule/.+`}},
 		},

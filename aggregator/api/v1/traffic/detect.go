@@ -77,7 +77,7 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 			r.err = cmp.Or(r.err, ctx.Err())
 			return found
 		}
-		isOwn := matching(f.ownerLabel(), f.ownerPattern(w)).Matches
+		isOwn := model.Matching(f.ownerLabel(), f.ownerPattern(w)).Matches
 		if slices.ContainsFunc(slowOwners, isOwn) {
 			slow = append(slow, w)
 			continue
@@ -105,7 +105,7 @@ func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.W
 	if r.err != nil {
 		return nil
 	}
-	ms := model.Matchers{requestMetrics(), model.Equal(model.NamespaceLabel, namespace), matching(model.PodLabel, podPattern(w))}
+	ms := model.Matchers{requestMetrics(), model.Equal(model.NamespaceLabel, namespace), model.Matching(model.PodLabel, podPattern(w))}
 	names, lacks, err := r.store.Metrics(ctx, ms, p)
 	r.err = err
 	all := conventionsOf(names)
@@ -121,7 +121,7 @@ func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.W
 
 // hasTwinServices returns that field of the feeds of a workload, or of the namespace if w is nil.
 func (r *reader) hasTwinServices(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) (found bool) {
-	scraped := ownFeed(convention{}, namespace).selector(w, nil).over("present_over_time", targets.Up, lengthOf(p))
+	scraped := over("present_over_time", ownFeed(convention{}, namespace).selector(w, nil), targets.Up, lengthOf(p))
 	text := fmt.Sprintf("count by (pod, job) (group by (pod, job, service) (%s)) > 1", scraped)
 	r.withoutLacks(func() { found = len(r.query(ctx, text, p, 1)) > 0 })
 	return found

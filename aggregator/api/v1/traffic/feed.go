@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
@@ -20,7 +18,7 @@ type feed struct {
 	// backend is zero if the series are those of the workloads' own pods.
 	backend backend
 	// scope selects the series of the namespace.
-	scope selector
+	scope model.Matchers
 	// hasTwinServices is set if one job scrapes a pod through several Services.
 	hasTwinServices bool
 	// isSlow is set if a rate needs slowWindow.
@@ -29,7 +27,7 @@ type feed struct {
 
 // ownFeed returns that of the pods in a namespace.
 func ownFeed(c convention, namespace string) feed {
-	return feed{convention: c, namespace: namespace, scope: selector{}.with(model.NamespaceLabel, labels.MatchEqual, namespace)}
+	return feed{convention: c, namespace: namespace, scope: model.Matchers{model.Equal(model.NamespaceLabel, namespace)}}
 }
 
 // backendFeeds returns those in which a proxy reports on a namespace. It must run there or be trusted, or else a tenant could
@@ -39,10 +37,10 @@ func backendFeeds(c convention, namespace string, trusted []string) (all []feed)
 	for _, b := range c.backends {
 		f := feed{convention: c, namespace: namespace, backend: b}
 		if b.namespaceLabel != model.NamespaceLabel {
-			f.scope = selector{proxies.String()}
+			f.scope = model.Matchers{proxies}
 		}
 		if b.namespaceLabel != "" {
-			f.scope = f.scope.with(b.namespaceLabel, labels.MatchEqual, namespace)
+			f.scope = f.scope.With(model.Equal(b.namespaceLabel, namespace))
 		}
 		all = append(all, f)
 	}
@@ -74,12 +72,12 @@ func (f feed) ownerPattern(w *apiv1.Workload) string {
 	return strings.NewReplacer("NAMESPACE", literal(f.namespace), "NAME", name).Replace(f.backend.pattern)
 }
 
-// selector returns that of the requests of a workload, or of all if w is nil. It omits the probes by some labels.
-func (f feed) selector(w *apiv1.Workload, endpoints []string) selector {
-	s := append(f.scope.with(f.ownerLabel(), labels.MatchRegexp, f.ownerPattern(w)), f.where...)
+// selector returns the matchers for the requests of a workload, or of all if w is nil. It omits the probes by some labels.
+func (f feed) selector(w *apiv1.Workload, endpoints []string) model.Matchers {
+	s := f.scope.With(model.Matching(f.ownerLabel(), f.ownerPattern(w))).With(f.where...)
 	if f.probes != "" {
 		for _, label := range endpoints {
-			s = s.with(label, labels.MatchNotRegexp, f.probes)
+			s = s.With(model.Not(model.Matching(label, f.probes)))
 		}
 	}
 	return s

@@ -19,7 +19,7 @@ type presence map[string]period.Period
 func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) presence {
 	parts := max(1, min(lengthOf(p), sampleLength)/presenceStep)
 	firstStep := p.To - (parts-1)*(lengthOf(p)/parts)
-	text := aggregation("group", []string{f.ownerLabel()}, f.selector(w, f.endpoints).of(f.requests()))
+	text := aggregation("group", []string{f.ownerLabel()}, f.selector(w, f.endpoints).Selector(f.requests()))
 	found := presence{}
 	r.withoutLacks(func() {
 		for _, series := range r.query(ctx, text, p, int(parts)) {
@@ -57,7 +57,7 @@ func (r *reader) slowOwners(ctx context.Context, f feed, w *apiv1.Workload, p pe
 	if lengthOf(p) >= slowWindow {
 		return nil
 	}
-	scrapes := aggregation("max", []string{f.ownerLabel()}, f.selector(w, f.endpoints).over("count_over_time", f.requests(), lengthOf(p)))
+	scrapes := aggregation("max", []string{f.ownerLabel()}, over("count_over_time", f.selector(w, f.endpoints), f.requests(), lengthOf(p)))
 	text := fmt.Sprintf("%s <= %d", scrapes, 2*lengthOf(p)/minWindow)
 	r.withoutLacks(func() {
 		for _, series := range r.query(ctx, text, p, 1) {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -132,8 +130,8 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 func (r *reader) cpuPerRequest(ctx context.Context, c *cohort, t tally) float64 {
 	var seconds float64
 	measured := map[string]bool{}
-	s := c.feed.scope.with(model.PodLabel, labels.MatchRegexp, podPattern(c.workload)).with(model.ContainerLabel, labels.MatchNotEqual, "")
-	text := aggregation("sum", []string{model.PodLabel}, s.over("increase", "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
+	s := c.feed.scope.With(model.Matching(model.PodLabel, podPattern(c.workload)), model.Present(model.ContainerLabel))
+	text := aggregation("sum", []string{model.PodLabel}, over("increase", s, "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
 	// The kubelet's newest measurement is too old for increase to extrapolate it.
 	lag := min(kubeletLag, c.sampled.From-c.revision.First)
 	for _, series := range r.query(ctx, text, period.Period{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {

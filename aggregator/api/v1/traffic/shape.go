@@ -16,10 +16,10 @@ import (
 type shape map[string]map[string]bool
 
 // shapeOf returns the jobs, statuses and endpoints of a metric.
-func (r *reader) shapeOf(ctx context.Context, f feed, s selector, metric string, p period.Period) shape {
+func (r *reader) shapeOf(ctx context.Context, f feed, s model.Matchers, metric string, p period.Period) shape {
 	by := slices.Concat([]string{targets.JobLabel, model.NamespaceLabel}, f.statusLabels(), f.endpoints)
 	found := shape{}
-	for _, series := range r.query(ctx, aggregation("group", by, s.over("present_over_time", metric, lengthOf(p))), p, 1) {
+	for _, series := range r.query(ctx, aggregation("group", by, over("present_over_time", s, metric, lengthOf(p))), p, 1) {
 		series.Metric.Range(func(l labels.Label) {
 			if found[l.Name] == nil {
 				found[l.Name] = map[string]bool{}
@@ -32,7 +32,7 @@ func (r *reader) shapeOf(ctx context.Context, f feed, s selector, metric string,
 
 // has reports whether a label has a value that matches a pattern.
 func (s shape) has(label, pattern string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(s[label])), matching(label, pattern).Matches)
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s[label])), model.Matching(label, pattern).Matches)
 }
 
 // statuses returns those of a convention that the series have.

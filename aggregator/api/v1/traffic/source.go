@@ -133,7 +133,7 @@ func (s *Source) compareRevisions(ctx context.Context, r *reader, f feed, w *api
 
 // whyNoTraffic returns a sentence for a workload without readings.
 func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.Period) string {
-	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).of(targets.Up)), p, 1)
+	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).Selector(targets.Up)), p, 1)
 	switch {
 	case len(r.conventionsIn(ctx, w.Namespace, w, p)) > 0:
 		return "The pods have reported no requests yet, apart from probes. Figures appear about two minutes after the first request."

@@ -96,7 +96,7 @@ func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p perio
 func (f feed) increases(w *apiv1.Workload, seconds int64) string {
 	s := f.selector(w, f.endpoints)
 	increase := func(metric string, by ...string) string {
-		return aggregation("sum", append(by, f.tallyLabels()...), s.over("increase", metric, seconds))
+		return aggregation("sum", append(by, f.tallyLabels()...), over("increase", s, metric, seconds))
 	}
 	terms := append(f.edges(s, seconds), increase(f.requests(), f.statusLabels()...))
 	if f.duration != "" {
@@ -117,8 +117,8 @@ func (f feed) tallyLabels() []string { return append(f.scrapeLabels(), f.ownerLa
 func classifierOf(statuses []status) func(series labels.Labels) (hasStatus, hasFailed bool) {
 	var known, failed []*labels.Matcher
 	for _, s := range statuses {
-		known = append(known, matching(s.label, s.known))
-		failed = append(failed, matching(s.label, s.failed))
+		known = append(known, model.Matching(s.label, s.known))
+		failed = append(failed, model.Matching(s.label, s.failed))
 	}
 	return func(series labels.Labels) (bool, bool) {
 		matches := func(m *labels.Matcher) bool { return m.Matches(series.Get(m.Name)) }

@@ -30,7 +30,7 @@ const (
 )
 
 // containers excludes the series of whole pods.
-var containers = selector{`container!=""`}
+var containers = model.Matchers{model.Present(model.ContainerLabel)}
 
 // Growth implements [apiv1.Trends].
 func (s *Source) Growth(ctx context.Context, q apiv1.TrendRequest) ([]growth.Container, coverage.Coverage, error) {
@@ -38,7 +38,7 @@ func (s *Source) Growth(ctx context.Context, q apiv1.TrendRequest) ([]growth.Con
 }
 
 // growthOf is like [Source.Growth] for the containers of a selector.
-func (s *Source) growthOf(ctx context.Context, of selector, q apiv1.TrendRequest) ([]growth.Container, coverage.Coverage, error) {
+func (s *Source) growthOf(ctx context.Context, of model.Matchers, q apiv1.TrendRequest) ([]growth.Container, coverage.Coverage, error) {
 	if len(q.Pods) == 0 {
 		return nil, coverage.Coverage{}, nil
 	}
@@ -47,16 +47,16 @@ func (s *Source) growthOf(ctx context.Context, of selector, q apiv1.TrendRequest
 		return nil, coverage.Coverage{}, err
 	}
 	r := s.newReader(q.At, q.Timeout)
-	of = of.withPods(q.Pods)
-	starts := r.values(ctx, fmt.Sprintf("max %s (%s)", byContainer, of.of("container_start_time_seconds")))
+	of = of.With(ofPods(q.Pods)...)
+	starts := r.values(ctx, fmt.Sprintf("max %s (%s)", byContainer, of.Selector("container_start_time_seconds")))
 	earliest := float64(q.At.Unix())
 	for _, start := range starts {
 		earliest = min(earliest, start)
 	}
-	usage := r.points(ctx, fmt.Sprintf("max %s (min_over_time(%s))", byContainer, of.overStep("container_memory_working_set_bytes")), time.Unix(int64(earliest), 0))
-	memory := of.with("resource", "memory")
+	usage := r.points(ctx, fmt.Sprintf("max %s (min_over_time(%s))", byContainer, overStep(of, "container_memory_working_set_bytes")), time.Unix(int64(earliest), 0))
+	memory := of.With(model.Equal("resource", "memory"))
 	limits := r.values(ctx, fmt.Sprintf("max %s (%s or %s)", byContainer,
-		memory.of("kube_pod_container_resource_limits"), memory.of("kube_pod_init_container_resource_limits")))
+		memory.Selector("kube_pod_container_resource_limits"), memory.Selector("kube_pod_init_container_resource_limits")))
 
 	var all []growth.Container
 	for l, start := range starts {
@@ -112,7 +112,7 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 		}
 		pods = append(pods, c.pod)
 	}
-	all, covered, err := s.growthOf(ctx, containers.with(model.NodeLabel, nodes...), apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
+	all, covered, err := s.growthOf(ctx, containers.With(model.AnyOf(model.NodeLabel, nodes...)), apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
 	if !risen.complete || !covered.Whole() {
 		lacks = "the history of the memory of some pods is incomplete"
 	}

@@ -47,21 +47,21 @@ func (s *Source) Onset(ctx context.Context, p *problems.Problem, created int64, 
 // onsetQuery returns a query for one series. For a crash loop, it counts the restarts. Otherwise, it is positive while
 // the problem exists, and else 0.
 func onsetQuery(p *problems.Problem) string {
-	of := selector{}.with(model.NamespaceLabel, p.Namespace)
+	of := model.Matchers{model.Equal(model.NamespaceLabel, p.Namespace)}
 	if p.Type == problems.VolumeFull {
-		of = of.with(claimLabel, p.Name).with(model.NodeLabel, p.Node)
+		of = of.With(model.Equal(claimLabel, p.Name), model.Equal(model.NodeLabel, p.Node))
 		isFull := func(available, capacity string) string {
-			return fmt.Sprintf("(1 - min(%s) / max(%s) >= bool %g)", of.of(available), of.of(capacity), problems.Full)
+			return fmt.Sprintf("(1 - min(%s) / max(%s) >= bool %g)", of.Selector(available), of.Selector(capacity), problems.Full)
 		}
 		return fmt.Sprintf("%s > 0 or %s", isFull(claims.freeInodes, claims.inodes), isFull(claims.available, claims.capacity))
 	}
-	of = of.with(model.PodLabel, p.Name).with(model.ContainerLabel, p.Container)
+	of = of.With(model.Equal(model.PodLabel, p.Name), model.Equal(model.ContainerLabel, p.Container))
 	if p.Type == problems.CrashLoop {
-		return fmt.Sprintf("max(%s or %s)", of.of("kube_pod_container_status_restarts_total"), of.of("kube_pod_init_container_status_restarts_total"))
+		return fmt.Sprintf("max(%s or %s)", of.Selector("kube_pod_container_status_restarts_total"), of.Selector("kube_pod_init_container_status_restarts_total"))
 	}
-	of = of.with(model.NodeLabel, p.Node)
+	of = of.With(model.Equal(model.NodeLabel, p.Node))
 	increase := func(metric string) string {
-		return fmt.Sprintf("sum(increase(%s[%ds]))", of.of(metric), problems.ThrottlingWindow)
+		return fmt.Sprintf("sum(increase(%s[%ds]))", of.Selector(metric), problems.ThrottlingWindow)
 	}
 	return fmt.Sprintf("%s >= bool clamp_min(%g * %s, %d)", increase("container_cpu_cfs_throttled_periods_total"),
 		problems.ThrottledShare, increase("container_cpu_cfs_periods_total"), problems.FewThrottled)

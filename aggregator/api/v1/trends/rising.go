@@ -30,8 +30,8 @@ type rising struct {
 	complete bool
 }
 
-func risingQuery(of selector) string {
-	return fmt.Sprintf("max by (node, namespace, pod, container) (deriv(%s[1h]) > %d)", of.of("container_memory_rss"), leastRate)
+func risingQuery(of model.Matchers) string {
+	return fmt.Sprintf("max by (node, namespace, pod, container) (deriv(%s[1h]) > %d)", of.Selector("container_memory_rss"), leastRate)
 }
 
 // Due implements alert.Companion.
@@ -75,7 +75,7 @@ func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*
 	}
 	of := containers
 	if namespace != "" {
-		of = of.with(model.NamespaceLabel, namespace)
+		of = of.With(model.Equal(model.NamespaceLabel, namespace))
 	}
 	rates := r.values(ctx, risingQuery(of))
 	covered, err := r.finish()

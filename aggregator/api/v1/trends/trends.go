@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -122,30 +120,19 @@ func (r *reader) finish() (coverage.Coverage, error) {
 	return c, r.err
 }
 
-// A selector holds the label matchers of a query.
-type selector []string
-
-// with returns a selector that also requires one of some values, which must not be empty.
-func (s selector) with(label string, values ...string) selector {
-	values = slices.Compact(slices.Sorted(slices.Values(values)))
-	return append(slices.Clip(s), model.OneOf(label, values).String())
-}
-
-// withPods returns a selector for some pods. It also matches a pod's name in the namespace of another.
-func (s selector) withPods(pods []workload.PodName) selector {
+// ofPods returns the matchers for some pods. They also match a pod's name in the namespace of another.
+func ofPods(pods []workload.PodName) model.Matchers {
 	var namespaces, names []string
 	for _, pod := range pods {
-		namespaces, names = append(namespaces, pod.Namespace), append(names, pod.Name)
+		namespaces = append(namespaces, pod.Namespace)
+		names = append(names, pod.Name)
 	}
-	return s.with(model.NamespaceLabel, namespaces...).with(model.PodLabel, names...)
+	return model.Matchers{model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(model.PodLabel, names...)}
 }
 
-// of returns the selector of a metric.
-func (s selector) of(metric string) string { return metric + "{" + strings.Join(s, ", ") + "}" }
-
 // overStep returns the range selector of a metric for one step.
-func (s selector) overStep(metric string) string {
-	return fmt.Sprintf("%s[%ds]", s.of(metric), growth.Step)
+func overStep(ms model.Matchers, metric string) string {
+	return fmt.Sprintf("%s[%ds]", ms.Selector(metric), growth.Step)
 }
 
 func podOf(l labels.Labels) workload.PodName {

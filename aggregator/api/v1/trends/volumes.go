@@ -25,7 +25,7 @@ const claimLabel = "persistentvolumeclaim"
 type family struct {
 	// owner and name are the labels that identify a volume.
 	owner, name                             string
-	always                                  selector
+	always                                  model.Matchers
 	capacity, available, inodes, freeInodes string
 }
 
@@ -37,7 +37,7 @@ var (
 	}
 	// As in the built-in alerts, file systems exclude images and those in memory.
 	fileSystems = &family{
-		owner: model.NodeLabel, name: "mountpoint", always: selector{`fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"`},
+		owner: model.NodeLabel, name: "mountpoint", always: model.Matchers{model.Not(model.Matching("fstype", "tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"))},
 		capacity: "node_filesystem_size_bytes", available: "node_filesystem_avail_bytes",
 		inodes: "node_filesystem_files", freeInodes: "node_filesystem_files_free",
 	}
@@ -81,12 +81,12 @@ func (s *Source) Volumes(ctx context.Context, q apiv1.TrendRequest) (apiv1.Volum
 
 // selectVolumes returns the volumes of a request, without their growth.
 func (r *reader) selectVolumes(ctx context.Context, q apiv1.TrendRequest) []*volume {
-	var of selector
+	var of model.Matchers
 	if q.Namespace != "" {
-		of = of.with(model.NamespaceLabel, q.Namespace)
+		of = of.With(model.Equal(model.NamespaceLabel, q.Namespace))
 	}
 	if q.Node != "" {
-		of = of.with(model.NodeLabel, q.Node)
+		of = of.With(model.Equal(model.NodeLabel, q.Node))
 	}
 	if len(q.Pods) > 0 {
 		return r.claimsOfPods(ctx, q, of)
@@ -98,8 +98,8 @@ func (r *reader) selectVolumes(ctx context.Context, q apiv1.TrendRequest) []*vol
 	return all
 }
 
-func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of selector) []*volume {
-	mounts := selector{}.withPods(q.Pods).of("kube_pod_spec_volumes_persistentvolumeclaims_info")
+func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of model.Matchers) []*volume {
+	mounts := ofPods(q.Pods).Selector("kube_pod_spec_volumes_persistentvolumeclaims_info")
 	mounted := map[labels.Labels]bool{}
 	var namespaces, names []string
 	for l := range r.values(ctx, fmt.Sprintf("group by (namespace, pod, %s) (%s)", claimLabel, mounts)) {
@@ -111,23 +111,23 @@ func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of sele
 	if len(mounted) == 0 {
 		return nil
 	}
-	all := r.volumes(ctx, claims, of.with(model.NamespaceLabel, namespaces...).with(claimLabel, names...))
+	all := r.volumes(ctx, claims, of.With(model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(claimLabel, names...)))
 	return slices.DeleteFunc(all, func(v *volume) bool { return !mounted[v.labels] })
 }
 
 // volumes returns the current values of a family's volumes.
-func (r *reader) volumes(ctx context.Context, f *family, of selector) (all []*volume) {
+func (r *reader) volumes(ctx context.Context, f *family, of model.Matchers) (all []*volume) {
 	of = slices.Concat(of, f.always)
-	capacities := r.values(ctx, f.by("max", of.of(f.capacity)))
+	capacities := r.values(ctx, f.by("max", of.Selector(f.capacity)))
 	if len(capacities) == 0 {
 		return nil
 	}
-	available := r.values(ctx, f.by("min", of.of(f.available)))
-	inodes := r.values(ctx, f.by("max", of.of(f.inodes)))
-	freeInodes := r.values(ctx, f.by("min", of.of(f.freeInodes)))
+	available := r.values(ctx, f.by("min", of.Selector(f.available)))
+	inodes := r.values(ctx, f.by("max", of.Selector(f.inodes)))
+	freeInodes := r.values(ctx, f.by("min", of.Selector(f.freeInodes)))
 	var raw map[labels.Labels]float64
 	if f == claims { // A raw block volume has neither available nor used bytes.
-		raw = r.values(ctx, f.by("max", of.of("kubelet_volume_stats_used_bytes"))+" == 0")
+		raw = r.values(ctx, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
 	}
 	for l, capacity := range capacities {
 		free, known := available[l]
@@ -158,15 +158,15 @@ func (r *reader) addGrowth(ctx context.Context, f *family, all []*volume) {
 	for _, v := range all {
 		owners, names = append(owners, v.labels.Get(f.owner)), append(names, v.Name)
 	}
-	of := f.always.with(f.owner, owners...).with(f.name, names...)
+	of := f.always.With(model.AnyOf(f.owner, owners...), model.AnyOf(f.name, names...))
 	used := func(total, free string) map[labels.Labels][]growth.Point {
-		text := f.by("max", "max_over_time("+of.overStep(total)+")") + " - " + f.by("max", "max_over_time("+of.overStep(free)+")")
+		text := f.by("max", "max_over_time("+overStep(of, total)+")") + " - " + f.by("max", "max_over_time("+overStep(of, free)+")")
 		return r.points(ctx, text, r.at.Add(-growth.History*time.Second))
 	}
 	space, inodes := used(f.capacity, f.available), used(f.inodes, f.freeInodes)
 	var everFree map[labels.Labels]float64
 	if slices.ContainsFunc(all, func(v *volume) bool { return v.InodesUsed == 1 }) {
-		everFree = r.values(ctx, f.by("max", "max_over_time("+of.of(f.freeInodes)+"[1d])"))
+		everFree = r.values(ctx, f.by("max", "max_over_time("+of.Selector(f.freeInodes)+"[1d])"))
 	}
 	for _, v := range all {
 		v.Growth = growth.Find(space[v.labels], leastOfCapacity*float64(v.Capacity), float64(v.Capacity))

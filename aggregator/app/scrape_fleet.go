@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A fleetFeed passes the nodes and their agents to the discovery, which assigns the remote targets to them.
@@ -55,7 +56,7 @@ func (f *fleetFeed) update() (isSteady bool) {
 	searching := f.members.search.err() != nil
 	nodes := f.nodes()
 	f.kube.Discovery.SetFleet(discovery.Fleet{Fleet: assignment.NewFleet(nodes), Searching: searching})
-	mayRestart := func(n assignment.Node) bool { return time.Since(n.Stopped) < assignment.RestartWithin+time.Second }
+	mayRestart := func(n assignment.Node) bool { return time.Since(n.Stopped) < targets.RestartWithin+time.Second }
 	return !searching && !slices.ContainsFunc(nodes, mayRestart)
 }
 

@@ -3,11 +3,7 @@ package targets
 import (
 	"fmt"
 	"net/netip"
-	"time"
 )
-
-// DeliveredWithin is how soon a running agent has a new target.
-const DeliveredWithin = 2 * time.Second
 
 // CheckRemoteAddress returns an error for an address that would lead to the agent itself, or to a service of its node,
 // such as a cloud's metadata.

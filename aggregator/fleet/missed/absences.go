@@ -9,11 +9,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
-
-// installWithin is how long after a node's first data the aggregators of a new installation may start, in seconds.
-// No scrape is due before that. This also excuses a node that joins at the end of an outage of all aggregators.
-const installWithin = 90
 
 // The reasons for absent targets, unless a record or a marker has one.
 const (
@@ -130,7 +127,7 @@ func (n *nodeCheck) unrecorded(presumed period.Set) period.Set {
 		return nil
 	}
 	since := recorded[0].From
-	if first := n.records.Complete.Within(period.Period{From: since, To: since + installWithin}); len(first) > 0 {
+	if first := n.records.Complete.Within(period.Period{From: since, To: since + targets.InstallSeconds}); len(first) > 0 {
 		since = first[0].From
 	}
 	presumed = presumed.Within(period.Period{From: since, To: eval.Forever}).Subtract(n.records.Complete)

@@ -126,7 +126,7 @@ func (c *Checker) Outage(of *replicas.Node) (o eval.Outage, omitted []history.Ta
 	for _, t := range slices.SortedStableFunc(slices.Values(c.records.Targets[node]), bySize) {
 		down := eval.DownTarget{Period: t.Period, Labels: t.Labels, Interval: max(t.Interval, targets.MinInterval)}
 		// The outage may apply from before Kubernetes reported it.
-		reported := o.Down.Within(period.Period{From: t.From, To: t.To + eval.NoticeTime})
+		reported := o.Down.Within(period.Period{From: t.From, To: t.To + targets.NoticeSeconds})
 		hasZeros := !t.Remote && t.Labels.Has(targets.JobLabel)
 		if len(reported) == 0 || !hasZeros || !c.selects(down.Up()) {
 			continue

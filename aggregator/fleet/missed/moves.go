@@ -37,7 +37,7 @@ func (n *nodeCheck) unobserved() (all []period.Period) {
 		return nil
 	}
 	for _, down := range n.records.Down[n.node.Name()].Union(n.node.Deleted()) {
-		earliest := down.From - eval.NoticeTime
+		earliest := down.From - targets.NoticeSeconds
 		i := slices.IndexFunc(n.records.Breaks, func(b period.Period) bool { return b.From <= down.From && earliest < b.To })
 		isRecorded := func(c eval.TargetChange) bool { return c.Moved && earliest <= c.At && c.At < down.To }
 		if i >= 0 && !slices.ContainsFunc(n.records.Changes[n.node.Name()], isRecorded) {

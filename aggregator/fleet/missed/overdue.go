@@ -11,13 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// catchUpWithin is how long a new agent takes to begin its overdue scrapes, in seconds. It spreads them over two.
-const catchUpWithin = 3
-
-// restartWithin is the longest gap of an agent that only restarts, in seconds. In a longer one, a target whose first
-// scrape may have been due in it counts as never scraped.
-const restartWithin = 20
-
 // targetMisses returns a miss for each target of the history that the operation lacks, and that the report cannot have.
 func (n *nodeCheck) targetMisses() (all []eval.Miss) {
 	// Older records describe time whose series have expired.
@@ -95,15 +88,15 @@ func (n *nodeCheck) overdueIn(t *history.Target, gap period.Period, resumed bool
 	interval := int64(t.Interval / time.Second)
 	since := max(t.From, gap.From)
 	beganJustBefore := t.From <= gap.From && gap.From < t.FirstScrape
-	if beganJustBefore && gap.To-gap.From > restartWithin {
+	if beganJustBefore && gap.To-gap.From > targets.ShortPauseSeconds {
 		since = t.From
 	} else if n.hasSeriesAround(t, gap, resumed) {
 		return period.Period{}
 	}
-	missed := period.Period{From: since + interval + int64(eval.Grace/time.Second), To: min(t.To, gap.To)}
-	outlastsGap := resumed && t.To+catchUpWithin >= gap.To
+	missed := period.Period{From: since + interval + int64(targets.Grace/time.Second), To: min(t.To, gap.To)}
+	outlastsGap := resumed && t.To+targets.CatchUpSeconds >= gap.To
 	if outlastsGap && !missed.Empty() {
-		missed.To = gap.To + catchUpWithin
+		missed.To = gap.To + targets.CatchUpSeconds
 	}
 	return missed
 }

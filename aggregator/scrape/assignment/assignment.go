@@ -24,8 +24,6 @@ const (
 	hostsPerNode = 8
 	// minNodes is the least number of nodes that are used. Three API servers then have one each, even if a node fails.
 	minNodes = 4
-	// RestartWithin is the longest time for which an agent that has stopped keeps its targets. An update then moves none.
-	RestartWithin = 30 * time.Second
 )
 
 // A Node is a node of the cluster.
@@ -137,7 +135,7 @@ func (c *candidate) isAvailable(interval time.Duration, now time.Time) bool {
 	if c.Scrapes || c.Leaving {
 		return c.Scrapes
 	}
-	return now.Sub(c.Stopped) < min(interval-targets.DeliveredWithin, RestartWithin)
+	return now.Sub(c.Stopped) < min(interval-targets.DeliveredWithin, targets.RestartWithin)
 }
 
 // choose returns the best node for a key from the first list that has an acceptable one, or nil. It uses rendezvous

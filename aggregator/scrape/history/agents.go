@@ -33,7 +33,7 @@ func (h *History) updateRecords(n *node, now int64) {
 		}
 	}
 	h.endMoves(n)
-	unscraped := downSince != 0 || now-n.lastScraped >= restartWithin
+	unscraped := downSince != 0 || now-n.lastScraped >= seconds(targets.RestartWithin)
 	if !unscraped && !n.needsReview {
 		return
 	}
@@ -93,7 +93,7 @@ func (h *History) updateDoubt(n *node, now int64) {
 	if !n.hasAgent {
 		return
 	}
-	if n.doubtedSince != 0 && now-n.doubtedSince > RemovedWithin/2 {
+	if n.doubtedSince != 0 && now-n.doubtedSince > targets.RemovedWithinSeconds/2 {
 		h.groups.addUnknown(n.name, period.Period{From: n.doubtedSince - seconds(targets.ConfirmEvery), To: now})
 	}
 	if h.cfg.Undelivered(n.name) {

@@ -167,7 +167,7 @@ func (g *Groups) commit(now int64, current bool) {
 		return
 	}
 	g.listed = nil
-	isOld := func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor }
+	isOld := func(_ string, p period.Period) bool { return p.To+targets.RemovedWithinSeconds < now-recentFor }
 	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
 		maps.DeleteFunc(placed.nodes, isOld)
 		maps.DeleteFunc(placed.ends, isOld)
@@ -176,10 +176,5 @@ func (g *Groups) commit(now int64, current bool) {
 	})
 }
 
-const (
-	// expireEvery is how often old groups are dropped, in seconds.
-	expireEvery = 30
-	// RemovedWithin is how long after its end a target may still be scraped, in seconds. A node whose agent has
-	// another list for half of that time joins the zero [Group].
-	RemovedWithin = 60
-)
+// expireEvery is how often old groups are dropped, in seconds.
+const expireEvery = 30

@@ -23,9 +23,6 @@ const (
 	forever = eval.Forever
 	// recentFor is how long all targets are remembered, in seconds. It covers the usual windows of autoscalers and alerts.
 	recentFor = 15 * 60
-	// restartWithin is how long a node may lack its agent before its targets are logged, in seconds. An update of
-	// all agents would otherwise log every target of the cluster.
-	restartWithin = 30
 	// initialStatus is how soon after its creation a Node gets its first condition Ready, in seconds.
 	initialStatus = 60
 )
@@ -287,7 +284,7 @@ func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	// A new target is due within an interval. One that has only changed, or that precedes this process, is overdue at once.
 	switch {
 	case h.since == 0:
-		t.From -= seconds(t.Interval + eval.Grace)
+		t.From -= seconds(t.Interval + targets.Grace)
 		t.FirstScrape = t.From
 	case n.had(w.Outline), t.Remote && t.Refused: // A remote target may come from another node.
 		t.From -= seconds(t.Interval)

@@ -210,7 +210,7 @@ func (h *History) Read(p period.Period) Records {
 		if end := log.Histories[i].Ended(); end != 0 {
 			during.To = end
 		}
-		if u.Down && u.Since < p.To+eval.NoticeTime { // It applies from the node's last scrape on.
+		if u.Down && u.Since < p.To+targets.NoticeSeconds { // It applies from the node's last scrape on.
 			all.Down[u.Node] = all.Down[u.Node].Union(period.Of(during))
 		}
 		if u.Down {

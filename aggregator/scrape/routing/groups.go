@@ -142,7 +142,7 @@ func (r *Router) doubtful(o *eval.Operation, unlikely []*history.Group) (nodes [
 	if len(unlikely) == 0 {
 		return nil
 	}
-	uncataloged := r.cfg.Uncataloged(time.UnixMilli(o.End).Add(eval.Grace))
+	uncataloged := r.cfg.Uncataloged(time.UnixMilli(o.End).Add(targets.Grace))
 	if len(uncataloged) <= countNodes(unlikely) {
 		return uncataloged
 	}

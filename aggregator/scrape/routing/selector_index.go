@@ -4,9 +4,9 @@ import (
 	"maps"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // maxPeriods limits each set of an index. Only a client that queries many separate times exceeds it.
@@ -29,7 +29,7 @@ func (x *selectorIndex) weight() int { return 8 + len(x.nodes) }
 func (x *selectorIndex) addTargets(nodes map[string]period.Period, now int64) {
 	for node, p := range nodes {
 		p.From -= labelled.MaxSkew // A target may date its samples.
-		p.To = min(p.To, now) + history.RemovedWithin + labelled.MaxSkew
+		p.To = min(p.To, now) + targets.RemovedWithinSeconds + labelled.MaxSkew
 		x.set(node, x.nodes[node].Union(period.Set{p}))
 	}
 }

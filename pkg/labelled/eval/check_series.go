@@ -14,7 +14,7 @@ const (
 	// usualInterval is assumed for a series whose points do not show its interval.
 	usualInterval = 30 * time.Second
 	// resumeWithin is how late the first scrape after a gap may be. An agent's first batch may begin before it can scrape.
-	resumeWithin = labelled.ScrapeSlot + Grace
+	resumeWithin = labelled.ScrapeSlot + targets.Grace
 	// never is [Forever] in milliseconds.
 	never = Forever * 1000
 )
@@ -190,8 +190,8 @@ func (c *seriesCheck) addBeginning(before, first aggregate.Point, gap period.Per
 	}
 	due := since*1000 + c.interval
 	// An agent may get a target a moment before an aggregator records it.
-	if added, known := c.ofTarget.lastAddition(first.T + Grace.Milliseconds()); known {
-		due = max(due, added+c.interval+Grace.Milliseconds())
+	if added, known := c.ofTarget.lastAddition(first.T + targets.Grace.Milliseconds()); known {
+		due = max(due, added+c.interval+targets.Grace.Milliseconds())
 	}
 	if due >= gap.To*1000 {
 		return

@@ -64,11 +64,17 @@ func (n *Node) findGaps(ctx context.Context, report *Report, needed period.Perio
 	return gaps, c.Final, nil
 }
 
+// endsCleanly reports whether the stored scrapes that end at some time end with an agent's final batch. final has the
+// periods of those batches.
+func endsCleanly(final period.Set, end int64) bool {
+	return final.Contains(period.Set{{From: end - 1, To: end}})
+}
+
 // gapsOf returns the gaps that overlap the period needed, given the collection of the period known.
 func (n *Node) gapsOf(c *labelled.Collection, known, needed period.Period) period.Set {
 	stored := c.Stored.Within(known)
 	end := stored.Bounds().To
-	stopped := c.Final.Contains(period.Set{{From: end - 1, To: end}})
+	stopped := endsCleanly(c.Final, end)
 	if running := !n.Copy && !stopped && time.Now().Unix()-end <= unrecorded; running {
 		stored = stored.Union(period.Set{{From: end, To: Forever}})
 	}
@@ -80,7 +86,7 @@ func (n *Node) gapsOf(c *labelled.Collection, known, needed period.Period) perio
 func slotsOfCrashes(gaps, final period.Set) (slots period.Set) {
 	for _, gap := range gaps {
 		isBetweenRuns := gap.From > 0 && gap.To != Forever
-		if isBetweenRuns && !final.Contains(period.Set{{From: gap.From - 1, To: gap.From}}) {
+		if isBetweenRuns && !endsCleanly(final, gap.From) {
 			slots = append(slots, period.Period{From: gap.From, To: min(gap.From+scrapeSlot, gap.To)})
 		}
 	}

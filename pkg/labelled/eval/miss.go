@@ -12,10 +12,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// Grace is how late a scrape may be before results count as lacking it. It is Prometheus' default timeout, for which
-// its own results lack a scrape too.
-const Grace = 10 * time.Second
-
 // A Miss describes the scrapes of one target that an operation lacks.
 type Miss struct {
 	coverage.Target
@@ -143,7 +139,7 @@ func (l *lapse) effectOfWindows(o *Operation) effect {
 
 // overdue returns the time from which the series counts as lacking.
 func (l *lapse) overdue(o *Operation) int64 {
-	overdue := l.due + min(Grace.Milliseconds(), l.interval/2)
+	overdue := l.due + min(targets.Grace.Milliseconds(), l.interval/2)
 	if o.isRate() && l.previous != 0 {
 		onlyOneSample := l.previous - l.interval + o.Window.Milliseconds()
 		return min(overdue, max(l.due, onlyOneSample))
@@ -206,7 +202,7 @@ func (o *Operation) NeedsCheck(a coverage.Absence) bool {
 	last := a.To*1000 + (max(o.Window, o.Lookback, labelled.ScrapedLifetime) + resumeWithin).Milliseconds()
 	isOutside := last < o.Start || o.End < first
 	isInside := o.Start <= first && last <= o.End
-	lacksAtStep := !a.Slight && o.hasStep(first+(Grace+time.Second).Milliseconds(), (a.To-1)*1000)
+	lacksAtStep := !a.Slight && o.hasStep(first+(targets.Grace+time.Second).Milliseconds(), (a.To-1)*1000)
 	return !isOutside && !isInside && !lacksAtStep
 }
 

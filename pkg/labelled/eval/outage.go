@@ -11,9 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// NoticeTime is how long Kubernetes may take to report a node that is down, in seconds. Its default is 50 s.
-const NoticeTime = 90
-
 // An Outage describes what Kubernetes has reported of a node and its targets. It applies only where the node has no scrapes.
 type Outage struct {
 	// Down is the time in which the Node was not ready, or had been deleted. Its series have then ended, and up is 0
@@ -57,14 +54,14 @@ func (o *Outage) within(gaps, final period.Set) period.Set {
 	var all []period.Period
 	for _, gap := range gaps {
 		stopped := gap.From
-		if !final.Contains(period.Set{{From: gap.From - 1, To: gap.From}}) {
+		if !endsCleanly(final, gap.From) {
 			stopped += scrapeSlot // It may have run until its next batch was due.
 			for _, p := range overlapping(o.Unsynced, period.Period{From: gap.From, To: stopped}) {
 				stopped = max(stopped, p.To)
 			}
 		}
 		for i, down := range reported.Within(gap) {
-			if i == 0 && gap.From > 0 && down.From <= stopped+NoticeTime {
+			if i == 0 && gap.From > 0 && down.From <= stopped+targets.NoticeSeconds {
 				down.From = stopped
 			}
 			all = append(all, down)

@@ -166,7 +166,7 @@ func (r *Report) unwritten(c *labelled.Collection, o *Operation) (all period.Set
 		lost := period.Period{From: run.To, To: run.To + seconds(labelled.ScrapeSlot)}
 		switch {
 		case run.To == r.Period.To: // The run continues after the report.
-		case c.Final.Contains(period.Set{{From: run.To - 1, To: run.To}}):
+		case endsCleanly(c.Final, run.To):
 		case isLast && r.Ended == 0 && time.Since(time.Unix(run.To, 0)) < Reach(r.Resolution): // The agent may still be running.
 		case r.Ended != 0 && o.Window == 0 && firstStep > max(r.Ended, lost.To+seconds(r.Resolution)):
 			// After the end of the node, a plain selector has none of its series, whatever their last samples were.

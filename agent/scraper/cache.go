@@ -19,8 +19,6 @@ import (
 const (
 	// maxConfinedSpareLines is the share of a confined target in [maxSpareLines], in bytes.
 	maxConfinedSpareLines = 64 << 10
-	// lineOverhead is the memory of a cached line without its text, in bytes.
-	lineOverhead = 96
 )
 
 // A cache holds the series of a target's last successful scrape, and those of the current one. It finds them by the text
@@ -115,7 +113,7 @@ func (c *cache) addLine(l *textformat.NewLine[line], s *series) {
 		l.Remember(line{series: s})
 		return
 	}
-	size := len(l.Text) + lineOverhead
+	size := len(l.Text) + textformat.LineOverhead
 	confinedIsFull := c.account.namespace.confined && c.spareBytes+size > maxConfinedSpareLines
 	if confinedIsFull || c.account.budget.spareLines.Load()+int64(size) > maxSpareLines {
 		return
@@ -127,7 +125,7 @@ func (c *cache) addLine(l *textformat.NewLine[line], s *series) {
 // releaseLine returns the room of a line that is no longer cached.
 func (c *cache) releaseLine(text string, l line) {
 	if l.spare {
-		c.addSpare(-len(text) - lineOverhead)
+		c.addSpare(-len(text) - textformat.LineOverhead)
 	} else {
 		l.series.hasLine = false
 	}

@@ -2,6 +2,9 @@ package textformat
 
 import "maps"
 
+// LineOverhead is the memory of a remembered line without its text and its labels, in bytes.
+const LineOverhead = 96
+
 // Lines holds a value for each remembered line of one endpoint. A line is identified by its text before the sample's value.
 // The zero value is empty. It is not safe for concurrent use.
 type Lines[T any] struct {

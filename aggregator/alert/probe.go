@@ -25,8 +25,8 @@ type probe struct {
 	// exact is set if the selector has no other labels and no patterns. Only then does the probe look at other teams. It
 	// would otherwise refuse a rule that their series do not match, or let its author spell out their labels.
 	exact bool
-	// metric is set if the selector is only that name.
-	metric string
+	// bareName is the metric's name if the selector has no other matcher, and otherwise empty.
+	bareName string
 	// exported is set if it needs [reach.ExportedNamespace]. It is then about others unless the namespace has such series.
 	exported bool
 }
@@ -54,7 +54,7 @@ func probeOf(namespace string, ms model.Matchers) (probe, bool) {
 	isInexact := func(m *labels.Matcher) bool { return m.Type != labels.MatchEqual }
 	p.exact = len(kept) == len(ms) && !slices.ContainsFunc(ms, isInexact)
 	if len(ms) == 1 {
-		p.metric = ms.Required(model.NameLabel)
+		p.bareName = ms.Required(model.NameLabel)
 	}
 	return p, true
 }

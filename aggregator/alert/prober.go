@@ -150,7 +150,7 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 		f := p.findings[one]
 		switch {
 		case !one.exact || f.own || f.foreign || at.Before(f.nextLook):
-		case p.isRecorded(one.metric):
+		case p.isRecorded(one.bareName):
 			f.ofTeam = true
 		default:
 			f.nextLook = at.Add(f.lookPause)

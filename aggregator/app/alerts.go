@@ -45,8 +45,8 @@ type alerting struct {
 }
 
 // source returns the rules and alerts of a port. evaluator must enforce the policy.
-func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, evaluator alert.History, replays *alerts.ReplayLimit) *alerts.Source {
-	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, Index: c.silences, History: evaluator, Replays: replays}
+func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, evaluator alert.History, replays *alerts.ReplayLimit, oldest func() int64) *alerts.Source {
+	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, Index: c.silences, History: evaluator, Replays: replays, Oldest: oldest}
 	if rules != nil {
 		s.LoadErrors, s.AlertmanagerURLs = rules.Errors, c.notifier.Alertmanagers()
 		s.Restored = c.restored

@@ -177,9 +177,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.callers = callers
 	replays := new(alerts.ReplayLimit)
 	alertsFor := func(policy query.Policy) *alerts.Source {
-		source := alerting.source(cfg.Alerts, rules, policy, evaluator.WithFleet(a.fleet.Scoped(policy)), replays)
-		source.Retention = inv.Retention
-		return source
+		return alerting.source(cfg.Alerts, rules, policy, evaluator.WithFleet(a.fleet.Scoped(policy)), replays, inv.Oldest)
 	}
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)

@@ -22,8 +22,6 @@ const (
 	maxSamples = 100_000
 	// maxRemembered limits the lines that an endpoint remembers, in bytes. The others are parsed each time.
 	maxRemembered = 2 << 20
-	// lineOverhead is the memory of a remembered line without its text and its labels, in bytes.
-	lineOverhead = 96
 	// maxQuote limits the characters of a name in an error.
 	maxQuote = 200
 )
@@ -36,7 +34,7 @@ type series struct {
 
 // rememberedBytes returns the memory of a remembered line whose text has some length.
 func (s series) rememberedBytes(textBytes int) int {
-	return lineOverhead + textBytes + int(s.labels.ByteSize())
+	return textformat.LineOverhead + textBytes + int(s.labels.ByteSize())
 }
 
 // A sample is a parsed line.

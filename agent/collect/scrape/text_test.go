@@ -9,6 +9,8 @@ import (
 	"testing/iotest"
 
 	"github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/agent/textformat"
 )
 
 var onlyA = allowList{"a": "a"}
@@ -39,7 +41,7 @@ func TestRememberedLinesAreLimited(t *testing.T) {
 			t.Errorf("got the sum %v with %d bytes remembered, error %v", sum, r.remembered, err)
 		}
 	}
-	if err := r.read(strings.NewReader("a 1\n"), func(sample) {}); err != nil || r.remembered > 2*lineOverhead {
+	if err := r.read(strings.NewReader("a 1\n"), func(sample) {}); err != nil || r.remembered > 2*textformat.LineOverhead {
 		t.Errorf("%d bytes are remembered of one line, error %v", r.remembered, err)
 	}
 }

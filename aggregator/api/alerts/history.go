@@ -127,14 +127,13 @@ func (s *Source) PastAlerts(ctx context.Context, q HistoryRequest) (History, err
 	for _, namespace := range slices.Sorted(maps.Keys(result.Cut)) {
 		list.Cut = append(list.Cut, Cut{Namespace: namespace, Until: newPeriod(result.Cut[namespace]).To})
 	}
-	if s.Retention != nil {
-		_, oldest := s.Retention()
-		list.findBeginning(requested, oldest)
+	if s.Oldest != nil {
+		list.findBeginning(requested, s.Oldest())
 	}
 	return list, nil
 }
 
-// findBeginning sets Begins in place of the unrecorded time before all history. oldest is that of [Source.Retention].
+// findBeginning sets Begins in place of the unrecorded time before all history. oldest is from [Source.Oldest].
 func (h *History) findBeginning(requested period.Period, oldest int64) {
 	if len(h.Unrecorded) == 0 || h.Unrecorded[0].From.Unix() > requested.From {
 		return

@@ -35,8 +35,8 @@ type Source struct {
 	Incomplete func() bool
 	// Past has the history of alerts. It is not used if they are off.
 	Past history.Reader
-	// Retention, if not nil, returns the length of the history, and the time of its first samples in Unix seconds, or 0.
-	Retention func() (length time.Duration, oldest int64)
+	// Oldest, if not nil, returns the time of the history's first samples in Unix seconds, or 0.
+	Oldest func() int64
 	// LoadErrors, if not nil, returns the sources of rules that failed to load.
 	LoadErrors func() []rule.Error
 	// AlertmanagerURLs must not contain credentials.

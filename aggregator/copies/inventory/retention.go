@@ -7,15 +7,19 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// Retention returns the longest retention of any node, and the first time within its retention at which a node
-// sampled. That is in Unix seconds, or 0 if no agent has reported samples.
+// Retention returns the longest retention of any node, and [Inventory.Oldest].
 func (inv *Inventory) Retention() (length time.Duration, oldest int64) {
-	r := inv.View().Register
-	for _, n := range r.Nodes() {
+	return time.Duration(inv.View().Register.Retention()) * time.Second, inv.Oldest()
+}
+
+// Oldest returns the first time within its retention at which a node sampled. That is in Unix seconds, or 0 if no agent
+// has reported samples.
+func (inv *Inventory) Oldest() (oldest int64) {
+	for _, n := range inv.View().Register.Nodes() {
 		sampled := n.Within(period.Period{To: register.Forever})
 		if !n.Unreported && len(sampled) > 0 && (oldest == 0 || sampled[0].From < oldest) {
 			oldest = sampled[0].From
 		}
 	}
-	return time.Duration(r.Retention()) * time.Second, oldest
+	return oldest
 }

@@ -21,9 +21,9 @@ type Spans struct{ seriesset.Steps }
 
 // SpansOf returns the whole spans among some evaluations from one time through another, if there are any. They never have
 // the last evaluation.
-func SpansOf(at seriesset.Steps, from, to int64) (_ Spans, ok bool) {
-	from = max(from, at.Start)
-	to = min(to, at.End-at.Every)
+func SpansOf(at seriesset.Steps, fromMillis, toMillis int64) (_ Spans, ok bool) {
+	from := max(fromMillis, at.Start)
+	to := min(toMillis, at.End-at.Every)
 	if at.Every == 0 || from < 0 {
 		return Spans{}, false
 	}

@@ -1,3 +1,3 @@
-// Package stranger speaks to members of a fleet as somebody does who is none:
+// Package stranger connects to the members of a fleet as a client that is no member:
 // it knows everything about the protocols, and has neither certificate nor key.
 package stranger

@@ -135,6 +135,7 @@ export class AlertHistory {
     try {
       await this.fetch();
     } catch (error) {
+      this.begins = 0;
       this.lacks = [`The query for past alerts failed: ${ownFailure(error).message}`];
     }
     this.draw();
@@ -202,11 +203,11 @@ export class AlertHistory {
       this.some = Infinity;
       this.draw();
     };
-    const isKnown = this.begins < this.range.end && (!this.lacks.length || this.source === 'replayed');
-    const known = this.begins > 0 ? 'the rest of this time range' : 'this time range';
+    const canRuleOut = this.begins < this.range.end && (!this.lacks.length || this.source === 'replayed');
+    const timeText = this.begins > 0 ? 'the rest of this time range' : 'this time range';
     const notes = [
       this.begins > 0 && `Nothing is known about alerts before ${moment(this.begins)}.`,
-      isKnown && !alerts.length && `${this.subject} ${fired} in ${known}.`,
+      canRuleOut && !alerts.length && `${this.subject} ${fired} in ${timeText}.`,
       ...this.lacks,
     ].filter(Boolean);
     this.element.hidden = false;

@@ -51,6 +51,7 @@ type Fanout interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 	BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 	Reserve() *fanout.Reserved
+	FewNodes() int
 }
 
 // Agents sends a request to the agent of one node. *agents.Client implements it.

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -40,7 +39,7 @@ type coalescer struct {
 // share runs a call. A call to few nodes never waits for others, and a long call has another admission.
 func (co *coalescer) share(c *call) ([]coverage.Coverage, error) {
 	nodes := c.nodePeriods / len(c.operations)
-	if nodes > fanout.FewNodes && wire.LengthOf(c.period) == wire.Short {
+	if nodes > c.fleet.Fanout.FewNodes() && wire.LengthOf(c.period) == wire.Short {
 		co.enter(c, min(time.Duration(nodes)*coalescingPerNode, maxCoalescingTime))
 		if err := c.await(); err != nil {
 			return nil, err

@@ -86,6 +86,9 @@ func (a *aggregator) start() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	if f.large != nil {
+		f.large.observe(process)
+	}
 	a.app, a.fanout = process, process.Fleet().Fanout.(*fanout.Fanout)
 	f.network.enterAggregator(roster.Member{Name: a.name, Role: identity.Aggregator, Addr: address.Addr(), PeerPort: address.Port(), Start: time.Now()})
 
@@ -118,6 +121,9 @@ func (a *aggregator) config(address netip.AddrPort) app.Config {
 		f.t.Fatal(err)
 	}
 	cfg.Agents.Dial, cfg.Alerts.Dial = a.dial, a.dial
+	if f.large != nil {
+		cfg.Fanout.FewNodes = 1
+	}
 	return cfg
 }
 

@@ -16,7 +16,10 @@ func TestAnswersAreTrue(t *testing.T) { withFirstSeeds(t, testAnswersAreTrue) }
 func TestAnswersAreTrue_Slow(t *testing.T) { withMoreSeeds(t, testAnswersAreTrue) }
 
 func testAnswersAreTrue(t *testing.T, seed uint64) {
-	inFleet(t, nil, func(f *fleet) { judgeAnswers(f, rand.New(rand.NewPCG(seed, 0))) })
+	inFleet(t, nil, func(f *fleet) {
+		f.actLargeFor(seed)
+		judgeAnswers(f, rand.New(rand.NewPCG(seed, 0)))
+	})
 }
 
 func judgeAnswers(f *fleet, random *rand.Rand) {

@@ -16,6 +16,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -248,7 +250,21 @@ func (c *churn) ask(j *truth.Judge, r round) error {
 			errs = append(errs, query(c.t.Context()))
 		}
 	}
+	if c.large != nil {
+		errs = append(errs, c.queryTogether(j))
+	}
 	return errors.Join(errs...)
+}
+
+// queryTogether sends the PromQL queries of a dashboard concurrently.
+func (c *churn) queryTogether(j *truth.Judge) error {
+	var panels errgroup.Group
+	for range dashboardPanels {
+		panel := *j
+		panel.Rand = rand.New(rand.NewPCG(j.Rand.Uint64(), 0))
+		panels.Go(func() error { return panel.PromQL(c.t.Context()) })
+	}
+	return panels.Wait()
 }
 
 // checkWhole is check for a fleet that has lost nothing. Every aggregator must return every slot,

@@ -57,6 +57,8 @@ type fleet struct {
 	released  []string           // the nodes that join with an agent that has no capabilities
 	// retention and stopTimeout are those of the agents; 0 means the default.
 	retention, stopTimeout time.Duration
+	// large is nil unless the fleet acts as a large one.
+	large *largeness
 	// scraping is nil unless agents and aggregators scrape.
 	scraping *scraping
 	// ruleObjects are the PrometheusRules that aggregators find when they start.

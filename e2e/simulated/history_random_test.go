@@ -35,7 +35,8 @@ func testHistoryIsTrueOrReported(t *testing.T, seed uint64) {
 		}
 		c.wait(3 * time.Minute)
 		c.checkLosses()
-	})
+		c.requireSharedRequests()
+	}, func(c *churn) { c.actLargeFor(seed) })
 }
 
 // disturb causes one random event. At least two agents remain.

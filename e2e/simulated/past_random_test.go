@@ -44,6 +44,7 @@ func withPast(t *testing.T, seed uint64, nodes int, test func(*past)) {
 	p := &past{first: map[string]string{}, lives: map[string]period.Set{}, running: map[string]*entity{}}
 	withChurn(t, 0, seed, func(*churn) { test(p) }, func(c *churn) {
 		p.churn = c
+		c.actLargeFor(seed)
 		// The API server has a kind from its first object on.
 		p.create(&apps.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}})
 		p.create(&apps.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "proxy"}})

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	prommodel "github.com/prometheus/common/model"
@@ -174,6 +175,34 @@ func (j *scrapeJudge) judge(a *aggregator, q *scrapeQuery) {
 			return
 		}
 		j.log(fmt.Sprintf("%v is refused because it is wrong: %s; %s", q, wrong, got.report))
+	}
+}
+
+// judgeTogether sends some queries concurrently, and checks the responses. They are not strict, because strict queries
+// share no requests. Each must have a warning if a strict query would have a warning or fail, and be right otherwise.
+func (j *scrapeJudge) judgeTogether(a *aggregator, queries []*scrapeQuery) {
+	asked := j.now()
+	responses := make([]*httptest.ResponseRecorder, len(queries))
+	var sending sync.WaitGroup
+	for i, q := range queries {
+		sending.Go(func() { responses[i] = j.get(a, j.pathOf(q)) })
+	}
+	sending.Wait()
+	for i, q := range queries {
+		got := j.parse(q, responses[i])
+		required, lacking := j.required(q, j.now())
+		mayWarn := j.permitted(q, asked) > isComplete
+		wrong := j.compare(q, got.values, asked)
+		switch {
+		case got.strictness == isRefused:
+			j.fail(a, q, got, "it is not strict")
+		case got.strictness == isComplete && required > isComplete:
+			j.fail(a, q, got, "it must have a warning because of %s", lacking.pod)
+		case got.strictness == isComplete && wrong != "":
+			j.fail(a, q, got, "%s", wrong)
+		case got.strictness == isTolerated && !mayWarn && wrong == "":
+			j.fail(a, q, got, "it is right, and needs nothing that is missing")
+		}
 	}
 }
 
@@ -346,11 +375,18 @@ func (j *scrapeJudge) unix(at time.Duration) int64 { return j.epoch + int64(at.S
 
 // request sends a query to the API below a prefix.
 func (j *scrapeJudge) request(a *aggregator, prefix string, q *scrapeQuery) scrapeResult {
+	return j.parse(q, j.get(a, prefix+j.pathOf(q)))
+}
+
+func (j *scrapeJudge) pathOf(q *scrapeQuery) string {
 	path := fmt.Sprintf("/api/v1/query?time=%d", j.unix(q.to))
 	if q.from < q.to {
 		path = fmt.Sprintf("/api/v1/query_range?start=%d&end=%d&step=%v", j.unix(q.from), j.unix(q.to), q.step.Seconds())
 	}
-	w := j.get(a, prefix+path+"&query="+url.QueryEscape(q.expression()))
+	return path + "&query=" + url.QueryEscape(q.expression())
+}
+
+func (j *scrapeJudge) parse(q *scrapeQuery, w *httptest.ResponseRecorder) scrapeResult {
 	var response struct {
 		Error    string
 		Warnings []string

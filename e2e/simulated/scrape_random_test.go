@@ -21,6 +21,8 @@ const (
 	agentless = "windows"
 	// pollEvery is the time between two queries.
 	pollEvery = 2 * time.Second
+	// A dashboard follows one in dashboardOdds queries.
+	dashboardOdds = 4
 )
 
 // While nodes, agents, aggregators and pods come and go, a result of scraped series is incomplete if, and only if, it lacks
@@ -54,7 +56,8 @@ func testScrapedResultsAreTrueAndAvailable(t *testing.T, seed uint64) {
 			s.poll(repairWithin + s.between(0, resolution))
 		}
 		s.conclude()
-	}, s.prepare)
+		s.requireSharedRequests()
+	}, s.prepare, func(c *churn) { c.actLargeFor(seed) })
 }
 
 // A turnover is a fleet whose nodes and applications change while a judge queries it.
@@ -114,6 +117,9 @@ func (s *turnover) poll(d time.Duration) {
 		a := pickOne(s, s.all...)
 		if s.get(a, "/readyz").Code == http.StatusOK {
 			s.judge(a, s.randomQuery())
+			if s.random.IntN(dashboardOdds) == 0 {
+				s.judgeTogether(a, s.randomDashboard())
+			}
 		}
 		s.continueRollout()
 	}
@@ -155,6 +161,13 @@ func (s *turnover) randomQuery() *scrapeQuery {
 		q.from = max(0, q.to-s.between(time.Minute, 10*time.Minute).Truncate(q.step))
 	}
 	return q
+}
+
+func (s *turnover) randomDashboard() (panels []*scrapeQuery) {
+	for range dashboardPanels {
+		panels = append(panels, s.randomQuery())
+	}
+	return panels
 }
 
 // podsWhere returns the targets that have not been deleted and that meet a condition.

@@ -266,9 +266,16 @@ func (t *trueTarget) possibleLapses(now time.Duration) []trueLapse {
 	}
 	firstDue := t.born + firstScrapeWithin*t.interval
 	all := t.lapses(t.saved(), firstDue, end)
-	if len(all) > 0 && all[0].due == firstDue {
-		all[0].until += catchUpTime
+	if len(all) == 0 || all[0].due != firstDue {
+		return all
 	}
+	first := &all[0]
+	// An agent that receives a target after its first scrape was overdue marks that scrape as skipped, which gets no
+	// grace. Prometheus has had the series since then.
+	if wasSkipped := len(t.saved()) > 0 && first.until > first.overdue; wasSkipped {
+		first.overdue = first.due
+	}
+	first.until += catchUpTime
 	return all
 }
 

@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// FewNodes is the size up to which a query never waits for others. It covers a pod by
-	// name, or a dashboard's page of nodes.
-	FewNodes = 64
 	// maxFull is the number of concurrent queries to all nodes. One keeps two cores busy,
 	// so more would not finish sooner. A few are needed to use the time in which one waits
 	// for its last nodes.

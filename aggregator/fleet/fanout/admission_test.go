@@ -39,7 +39,7 @@ func TestTooManyQuestions(t *testing.T) {
 		}
 
 		// Those that are never refused.
-		begin(t, f, FewNodes).End()
+		begin(t, f, DefaultFewNodes).End()
 		f.Do(t.Context(), names(1000), time.Minute, func(context.Context, int, func(int) bool) error { return nil })
 		if took := time.Since(began); took != 5*time.Second {
 			t.Errorf("they waited for %v", took-5*time.Second)
@@ -85,7 +85,7 @@ func TestFullQueueRefusesAtOnce(t *testing.T) {
 			}
 		}
 		wantRefusal(0)
-		begin(t, f, FewNodes).End()
+		begin(t, f, DefaultFewNodes).End()
 		long, err := f.BeginLong(t.Context(), 5000, time.Minute)
 		if err != nil {
 			t.Fatalf("a long query: %v", err)
@@ -167,16 +167,16 @@ func TestHeldBytesRefuse(t *testing.T) {
 	f, _ := newFanout(t, Config{ProcessBudget: 100}, new(nodes))
 	held := f.newQuery(time.Minute)
 	_ = held.reserve(51)
-	_, err := f.Begin(t.Context(), FewNodes+1, time.Minute)
+	_, err := f.Begin(t.Context(), DefaultFewNodes+1, time.Minute)
 	var e *query.Error
 	if !errors.As(err, &e) || e.Code != query.TooManyRequests || !strings.Contains(e.Message, "hold 51B of 100B") {
 		t.Errorf("error %v", err)
 	}
-	if _, err := f.Begin(t.Context(), FewNodes, time.Minute); err != nil {
+	if _, err := f.Begin(t.Context(), DefaultFewNodes, time.Minute); err != nil {
 		t.Errorf("a question to few nodes: %v", err)
 	}
 	held.End()
-	q, err := f.Begin(t.Context(), FewNodes+1, time.Minute)
+	q, err := f.Begin(t.Context(), DefaultFewNodes+1, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,8 @@ const (
 	// It is high enough that 100 unresponsive nodes do not block the others, and
 	// low enough that as many handshakes fit in one node timeout.
 	DefaultInFlight = 256
+	// DefaultFewNodes covers a pod by name, or a dashboard's page of nodes.
+	DefaultFewNodes = 64
 	// DefaultNodeTimeout is how long a node may make no progress. A response begins within
 	// milliseconds, or hundreds of them on a starved node. Three timeouts in a row fit in a
 	// query's usual 5 s.
@@ -56,6 +58,10 @@ type Config struct {
 	// DefaultInFlight. The limit is per query, so that nodes that delay one query do not
 	// delay others.
 	InFlight int
+	// FewNodes is the number of nodes that are cheap to query; 0 means DefaultFewNodes. A query to no more nodes never
+	// waits for others, whether for admission or to share requests, and routing does not try to avoid so few requests.
+	// Tests lower it to reach the code for large clusters.
+	FewNodes int
 	// NodeTimeout is how long a node may make no progress; 0 means DefaultNodeTimeout. Until
 	// the first progress it counts from the start of the query, so that unresponsive nodes that
 	// are contacted late do not delay it. Every node still gets at least two thirds of it.
@@ -71,6 +77,7 @@ type Config struct {
 
 // A Fanout runs queries on many nodes. It is safe for concurrent use.
 type Fanout struct {
+	fewNodes      int
 	nodeTimeout   time.Duration
 	queryBudget   int64
 	processBudget int64
@@ -100,6 +107,7 @@ func New(cfg Config, a Agents, reg prometheus.Registerer) *Fanout {
 	limit, perQuery := debug.SetMemoryLimit(-1), cmp.Or(cfg.QueryBudget, DefaultQueryBudget)
 	f := &Fanout{
 		log:           cfg.Log,
+		fewNodes:      cmp.Or(cfg.FewNodes, DefaultFewNodes),
 		memory:        budget.NewMemory(min(maxMemory, limit/8*memoryEighths), perQuery),
 		nodeTimeout:   cmp.Or(cfg.NodeTimeout, DefaultNodeTimeout),
 		processBudget: cmp.Or(cfg.ProcessBudget, processBudget(limit)),
@@ -125,6 +133,9 @@ func processBudget(memory int64) int64 { return min(DefaultProcessBudget, memory
 // Memory returns the budget of queries that compute their result in the aggregator.
 func (f *Fanout) Memory() *budget.Memory { return f.memory }
 
+// FewNodes returns [Config.FewNodes], or its default.
+func (f *Fanout) FewNodes() int { return f.fewNodes }
+
 // Close cancels the probes and waits for them. Queries still work afterwards, but failed
 // nodes are no longer probed.
 func (f *Fanout) Close() { f.prober.close() }
@@ -149,7 +160,7 @@ func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeo
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	q.shares = q.account == nil
-	if nodes <= FewNodes {
+	if nodes <= f.fewNodes {
 		return q, nil
 	}
 	if held := f.held.Load() + q.displaced(); held > f.processBudget/2 {

@@ -132,16 +132,16 @@ func TestDeadlineOfAQuestion(t *testing.T) {
 // Questions to many nodes leave something to those to few.
 func TestReserve(t *testing.T) {
 	f, _ := newFanout(t, Config{InFlight: 1, QueryBudget: 1 << 20, ProcessBudget: 1000}, new(nodes))
-	many, few := begin(t, f, FewNodes+1), begin(t, f, 2)
+	many, few := begin(t, f, DefaultFewNodes+1), begin(t, f, 2)
 	defer many.End()
 	defer few.End()
-	if ok := count(askBytes(t, many, FewNodes+1, 100), coverage.OK); ok != 7 {
+	if ok := count(askBytes(t, many, DefaultFewNodes+1, 100), coverage.OK); ok != 7 {
 		t.Errorf("%d answers of 100 bytes within three quarters of 1000", ok)
 	}
 	if ok := count(askBytes(t, few, 2, 100), coverage.OK); ok != 2 {
 		t.Errorf("%d of 2 nodes answered", ok)
 	}
-	if ok := count(f.Do(t.Context(), names(FewNodes+1), time.Minute, func(context.Context, int, func(int) bool) error { return nil }), coverage.OK); ok != FewNodes+1 {
+	if ok := count(f.Do(t.Context(), names(DefaultFewNodes+1), time.Minute, func(context.Context, int, func(int) bool) error { return nil }), coverage.OK); ok != DefaultFewNodes+1 {
 		t.Errorf("%d of all nodes answered the snapshot", ok)
 	}
 }

@@ -44,7 +44,7 @@ func (r *Reserved) begin(ctx context.Context, nodes int, timeout, maxWait time.D
 	f := r.fanout
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
-	if nodes <= FewNodes {
+	if nodes <= f.fewNodes {
 		return q, nil
 	}
 	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, maxWait)

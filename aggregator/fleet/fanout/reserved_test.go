@@ -51,7 +51,7 @@ func TestReserved(t *testing.T) {
 		if _, err := r.Begin(t.Context(), 5000, time.Second); !errors.As(err, &e) || e.Code != query.TooManyRequests {
 			t.Errorf("one more: %v", err)
 		}
-		if _, err := r.Begin(t.Context(), FewNodes, time.Second); err != nil {
+		if _, err := r.Begin(t.Context(), DefaultFewNodes, time.Second); err != nil {
 			t.Errorf("one to few nodes: %v", err)
 		}
 		inside[0].End()

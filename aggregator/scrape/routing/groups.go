@@ -13,9 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// fewNodes is the number of nodes that are queried rather than ruled out by the metrics of their jobs.
-const fewNodes = 64
-
 // A match has the groups of targets that an operation may select.
 type match struct {
 	// likely may have served its metric. unlikely have not, as far as agents have reported.
@@ -37,7 +34,7 @@ func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.
 		case none:
 		}
 	}
-	if countNodes(m.unlikely) <= fewNodes {
+	if countNodes(m.unlikely) <= r.cfg.FewNodes {
 		return match{likely: slices.Concat(m.likely, m.unlikely)}, nil
 	}
 	return m, nil
@@ -47,6 +44,7 @@ func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.
 type selector struct {
 	*eval.Operation
 	jobs        Jobs
+	fewNodes    int
 	withoutName model.Matchers
 	// selectsReport is set if the name matches one of [targets.ScrapeMetrics].
 	selectsReport bool
@@ -55,7 +53,7 @@ type selector struct {
 }
 
 func (r *Router) newSelector(o *eval.Operation) *selector {
-	s := &selector{Operation: o, jobs: r.cfg.Jobs, withoutName: o.Matchers.Without(model.NameLabel)}
+	s := &selector{Operation: o, jobs: r.cfg.Jobs, fewNodes: r.cfg.FewNodes, withoutName: o.Matchers.Without(model.NameLabel)}
 	s.selectsReport = slices.ContainsFunc(targets.ScrapeMetrics(), func(report targets.Metric) bool {
 		return o.Matchers.Match(model.NameLabel, report.Name)
 	})
@@ -107,7 +105,7 @@ func (s *selector) chanceOf(g *history.Group) chance {
 		return none
 	case isInScope && s.selectsReport && hasLabels(g, s.withoutName), s.isServedBy(g):
 		return likely
-	case g.Nodes > fewNodes && (!isInScope || contradicts(g, s.withoutName)):
+	case g.Nodes > s.fewNodes && (!isInScope || contradicts(g, s.withoutName)):
 		// The DaemonSet of a network plugin often honours labels, and would draw every query to all nodes. If
 		// it began to serve another job's metric, with that job's labels, results would have it a minute late.
 		return none

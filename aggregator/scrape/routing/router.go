@@ -35,12 +35,14 @@ type Jobs interface {
 	IsKnown(namespace, job, pod string) bool
 }
 
-// A Config holds the collaborators of a [Router]. All are required.
+// A Config holds the collaborators and the threshold of a [Router]. All fields are required.
 type Config struct {
 	Groups Groups
 	Jobs   Jobs
 	// Uncataloged returns the nodes that may have scraped a metric before some time that Jobs lacks.
 	Uncataloged func(time.Time) []string
+	// FewNodes is the number of nodes that are queried rather than ruled out by the metrics of their jobs.
+	FewNodes int
 	// Retention returns the longest of any agent.
 	Retention func() time.Duration
 }
@@ -84,7 +86,7 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	}
 	recent.To = now + 1
 	m, err := r.match(ctx, o, groups)
-	most := max(fewNodes, size/2)
+	most := max(r.cfg.FewNodes, size/2)
 	isOnMost := func(g *history.Group) bool { return g.Nodes > most && !g.Labels.IsEmpty() }
 	if err != nil || slices.ContainsFunc(m.likely, isOnMost) {
 		return Route{}, err

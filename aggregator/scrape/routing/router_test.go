@@ -36,7 +36,7 @@ func withCluster(t *testing.T, test func(*cluster)) {
 		for i := range size {
 			c.nodes["network"] = append(c.nodes["network"], fmt.Sprint(i))
 		}
-		c.router = New(Config{Groups: c, Jobs: c, Uncataloged: c.uncataloged, Retention: func() time.Duration { return 24 * time.Hour }})
+		c.router = New(Config{Groups: c, Jobs: c, FewNodes: 64, Uncataloged: c.uncataloged, Retention: func() time.Duration { return 24 * time.Hour }})
 		test(c)
 	})
 }

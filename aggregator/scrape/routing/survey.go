@@ -129,9 +129,9 @@ func (r *Router) KeepSurvey(of Subject, s *Survey) {
 	defer r.mu.Unlock()
 	bytes := s.bytes
 	for _, kept := range r.surveys {
-		bytes += kept.bytes + fewNodes*nodeBytes
+		bytes += kept.bytes + r.cfg.FewNodes*nodeBytes
 	}
-	if len(s.unknown) <= fewNodes && bytes <= maxKeptBytes {
+	if len(s.unknown) <= r.cfg.FewNodes && bytes <= maxKeptBytes {
 		r.surveys[of] = s
 	}
 }

@@ -19,6 +19,8 @@ import (
 const (
 	// probeWindow is the time whose series count as current. It has a scrape of any usual interval.
 	probeWindow = 10 * time.Minute
+	// maxSearchPause limits the time between two searches of the history, whose absences expire with the retention.
+	maxSearchPause = 3 * time.Hour
 
 	trustRemedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
 )
@@ -182,7 +184,7 @@ func (p *prober) searchHistory(ctx context.Context, probes []probe, at time.Time
 		f := p.findings[one]
 		matters := f.foreign || f.ofTeam || f.ofAbsence
 		if matters && !f.own && !f.searched && !at.Before(f.nextSearch) {
-			f.searchPause = max(probeWindow, 2*f.searchPause)
+			f.searchPause = min(maxSearchPause, max(probeWindow, 2*f.searchPause))
 			f.nextSearch = at.Add(f.searchPause)
 			due = append(due, one)
 		}
@@ -226,7 +228,7 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 type sighting struct {
 	// own and any are set if the probe's namespace, or any, has such series.
 	own, any bool
-	// whole is set if the result lacks nothing, so that series which it does not have did not exist.
+	// whole is set if the result lacks no series, so that a series which it does not have did not exist.
 	whole bool
 }
 
@@ -249,7 +251,7 @@ func (p *prober) query(ctx context.Context, probes []probe, at time.Time, text f
 		all[probes[i]] = sighting{
 			own:   slices.ContainsFunc(namespaces, isOwn),
 			any:   len(namespaces) > 0,
-			whole: result.Result.Coverage.Whole(),
+			whole: result.Result.Coverage.WholeExceptSlightOrExpired(),
 		}
 	}
 	return all

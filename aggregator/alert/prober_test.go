@@ -36,12 +36,14 @@ func TestSearchOfTheHistoryNeedsAWholeResult(t *testing.T) {
 		coverage coverage.Coverage
 		isHidden bool
 	}{
-		"no series":                   {isHidden: true},
-		"series of the namespace":     {found: own},
-		"a missing node":              {coverage: coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "a"}}}},
-		"missed scrapes":              {coverage: coverage.Coverage{Uncollected: absence}},
-		"lost history":                {coverage: coverage.Coverage{Lost: absence}},
-		"a down node without targets": {coverage: coverage.Coverage{Provisional: true}, isHidden: true},
+		"no series":                       {isHidden: true},
+		"series of the namespace":         {found: own},
+		"a missing node":                  {coverage: coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "a"}}}},
+		"missed scrapes":                  {coverage: coverage.Coverage{Uncollected: absence}},
+		"lost history":                    {coverage: coverage.Coverage{Lost: absence}},
+		"a slight absence":                {coverage: coverage.Coverage{Uncollected: []coverage.Absence{{Slight: true}}}, isHidden: true},
+		"a node with a shorter retention": {coverage: coverage.Coverage{Lost: []coverage.Absence{{Why: coverage.Expired}}}, isHidden: true},
+		"a down node without targets":     {coverage: coverage.Coverage{Provisional: true}, isHidden: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProber(fixedResult{result: promql.Result{Value: tt.found, Coverage: tt.coverage}}, nil)

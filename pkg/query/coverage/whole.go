@@ -1,5 +1,7 @@
 package coverage
 
+import "slices"
+
 // Whole reports whether the result lacks nothing. Use it before concluding anything from what a result does not contain.
 // A caller that can do with less uses one of the other methods in this file, whose names state the exception.
 //
@@ -14,6 +16,18 @@ func (c *Coverage) WholeExceptSampleGaps() bool {
 	hasAbsences := len(c.Lost) > 0 || len(c.Unwatched) > 0 || len(c.Uncollected) > 0
 	return c.AllResponded() && !hasAbsences
 }
+
+// WholeExceptSlightOrExpired is like [Coverage.Whole], but accepts the absences that are [Absence.Slight] or have the cause
+// [Expired]. It is for a caller that needs only to know which series have existed within the retention.
+func (c *Coverage) WholeExceptSlightOrExpired() bool {
+	rest := *c
+	rest.Uncollected = slices.DeleteFunc(slices.Clone(c.Uncollected), func(a Absence) bool { return a.Slight })
+	rest.Lost = slices.DeleteFunc(slices.Clone(c.Lost), func(a Absence) bool { return a.Why == Expired })
+	return rest.Whole()
+}
+
+// AllWatched reports only whether the states of objects are known for all of the queried time. Samples may be lacking.
+func (c *Coverage) AllWatched() bool { return len(c.Unwatched) == 0 }
 
 // AllResponded reports only whether every expected node, or its holder, has responded in full. The result may still
 // lack any period. It says nothing about scraped series, whose coverage names targets instead of nodes.

@@ -113,7 +113,7 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 		pods = append(pods, c.pod)
 	}
 	all, covered, err := s.growthOf(ctx, containers.With(model.AnyOf(model.NodeLabel, nodes...)), apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
-	if !risen.complete || !covered.Whole() {
+	if !risen.whole || !covered.Whole() {
 		lacks = "the history of the memory of some pods is incomplete"
 	}
 	all = slices.DeleteFunc(all, func(c growth.Container) bool {

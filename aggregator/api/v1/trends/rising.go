@@ -26,8 +26,8 @@ type LeakSearch struct {
 type rising struct {
 	at time.Time
 	// rates are in bytes per second.
-	rates    map[labels.Labels]float64
-	complete bool
+	rates map[labels.Labels]float64
+	whole bool
 }
 
 func risingQuery(of model.Matchers) string {
@@ -45,7 +45,7 @@ func (s *LeakSearch) Accept(at time.Time, r promql.BatchResult) {
 	found := &rising{at: at}
 	if r.Err == nil {
 		found.rates = valuesOf(r.Result)
-		found.complete = r.Result.Coverage.Whole()
+		found.whole = r.Result.Coverage.Whole()
 	}
 	s.last.Store(found)
 }
@@ -79,5 +79,5 @@ func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*
 	}
 	rates := r.values(ctx, risingQuery(of))
 	covered, err := r.finish()
-	return &rising{at: r.at, rates: rates, complete: covered.Whole()}, err
+	return &rising{at: r.at, rates: rates, whole: covered.Whole()}, err
 }

@@ -29,8 +29,9 @@ func (r *run) findShared(ctx context.Context) (finding, error) {
 	halfway := r.deadline.Add(-r.request.Timeout / 2)
 	found, err := r.findings.get(ctx, r.key(), r.Resolution, halfway, func() (f finding, keep bool) {
 		f, failed = r.find(ctx)
-		whole := failed == nil && !r.fetchFailed && len(f.covered.Unwatched) == 0 && r.request.Timeout >= r.Timeout
-		return f, whole && len(f.list.Problems) <= maxSharedProblems
+		succeeded := failed == nil && !r.fetchFailed
+		suitsOthers := f.covered.AllWatched() && r.request.Timeout >= r.Timeout
+		return f, succeeded && suitsOthers && len(f.list.Problems) <= maxSharedProblems
 	})
 	if errors.Is(err, errLate) {
 		return r.find(ctx)
@@ -67,6 +68,6 @@ func (r *run) find(ctx context.Context) (finding, error) {
 	list.Problems = slices.Clone(list.Problems) // frees those beyond the limit
 	r.addOnsets(ctx, list.Problems)
 	list.Unchecked = r.unchecked
-	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && len(r.covered.Unwatched) == 0
+	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && r.covered.AllWatched()
 	return finding{list, r.covered}, nil
 }

@@ -38,9 +38,12 @@ func (p *CachingParser) ParseExpr(text string) (parser.Expr, error) {
 	text = strings.Clone(text) // It may be a part of a large request.
 	expr, err := p.Parser.ParseExpr(text)
 	var size Size
-	if err == nil && size.AddText(text) == nil {
-		// The estimate is that of a query, which has two trees.
-		p.parsed.Put(text, clone(expr), int(tokenBytes+size.Memory/2))
+	if err != nil || size.AddText(text) != nil {
+		return expr, err
 	}
-	return expr, err
+	bytes := tokenBytes + size.Memory/2 // The estimate is for a query, which has two trees.
+	if p.parsed.Put(text, expr, int(bytes)) {
+		return clone(expr), nil
+	}
+	return expr, nil
 }

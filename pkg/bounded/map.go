@@ -81,18 +81,17 @@ func (m *Map[K, V]) Values() []V {
 	return all
 }
 
-// Expire deletes the expired entries, unless it has done so in the last minute. It reports whether it has looked for them.
+// Expire deletes the expired entries, unless it has done so in the last minute.
 // [Map.Put] calls it, so only a map that must shrink without new entries needs further calls.
-func (m *Map[K, V]) Expire() bool {
+func (m *Map[K, V]) Expire() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	if now.Sub(m.swept) < sweepEvery {
-		return false
+		return
 	}
 	m.swept = now
 	m.deleteEntries(func(_ K, e *entry[V]) bool { return now.Sub(e.used) > m.lifetime })
-	return true
 }
 
 // DeleteFunc deletes the entries for which del returns true. del must not use the map.

@@ -30,9 +30,9 @@ func TestMap(t *testing.T) {
 		}, true, "a ccc"},
 		"expiry without new entries": {func(m *words) bool {
 			time.Sleep(lifetime + time.Second)
-			return m.Expire()
+			m.Expire()
+			return true
 		}, true, ""},
-		"no second sweep at once": {(*words).Expire, false, "a bb"},
 		"a deleted entry makes room": {func(m *words) bool {
 			m.DeleteFunc(func(_ byte, word string) bool { return word == "bb" })
 			return put(m, "ccc")

@@ -31,6 +31,7 @@ type RollupCache struct {
 	// labels lets all spans of a series share one copy.
 	labels     map[labels.Labels]labels.Labels
 	labelBytes int
+	expired    time.Time // when labels was last rebuilt
 }
 
 // A rollupKey identifies the series of a selector in one span.
@@ -61,14 +62,15 @@ func NewRollupCache() *RollupCache {
 func (c *RollupCache) put(key rollupKey, series []seriesRollup) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.spans.Size()+c.labelBytes >= maxRollupBytes {
+	bytes := spanBytes + len(series)*rollupBytes
+	if c.spans.Size()+c.labelBytes+bytes > maxRollupBytes {
 		return
 	}
 	series = slices.Clone(series)
 	for i := range series {
 		series[i].labels = c.intern(series[i].labels)
 	}
-	c.spans.Put(key, series, spanBytes+len(series)*rollupBytes)
+	c.spans.Put(key, series, bytes)
 }
 
 // intern returns the shared copy of some labels. The caller holds c.mu.
@@ -85,10 +87,12 @@ func (c *RollupCache) intern(series labels.Labels) labels.Labels {
 func (c *RollupCache) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.oversized.Expire()
-	if !c.spans.Expire() {
+	if time.Since(c.expired) < time.Minute {
 		return
 	}
+	c.expired = time.Now()
+	c.oversized.Expire()
+	c.spans.Expire()
 	c.labels = map[labels.Labels]labels.Labels{}
 	c.labelBytes = 0
 	for _, series := range c.spans.Values() {

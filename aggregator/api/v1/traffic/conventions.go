@@ -1,8 +1,10 @@
 package traffic
 
-import "github.com/rollcall-metrics/rollcall/pkg/model"
+import (
+	"slices"
 
-import "slices"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
 
 // The values of status labels. Only a fault of the server counts as an error, as in OpenTelemetry's semantic conventions.
 var (

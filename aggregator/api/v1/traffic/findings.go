@@ -81,13 +81,20 @@ func (s *Rollouts) recall(of rollout) finding {
 	return f
 }
 
+// remember caches a finding. If there is no room, it drops the outdated findings. For a problem, it then drops all findings
+// that are no problems, because a problem must remain when its next examination fails.
 func (s *Rollouts) remember(of rollout, f finding) {
-	if s.findings().Put(of, f, 1) {
+	cache := s.findings()
+	if cache.Put(of, f, 1) {
 		return
 	}
-	s.findings().DeleteFunc(func(r rollout, f finding) bool {
-		isNeeded := f.verdict != "" || time.Now().Before(f.expires) // A problem remains until it is disproved.
-		return !isNeeded || r.age() > recentRollout
+	cache.DeleteFunc(func(r rollout, old finding) bool {
+		hasExpired := old.verdict == "" && time.Now().After(old.expires)
+		return hasExpired || r.age() > recentRollout
 	})
-	s.findings().Put(of, f, 1)
+	if cache.Put(of, f, 1) || f.verdict == "" {
+		return
+	}
+	cache.DeleteFunc(func(_ rollout, old finding) bool { return old.verdict == "" })
+	cache.Put(of, f, 1)
 }

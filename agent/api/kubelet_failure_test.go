@@ -67,7 +67,7 @@ func TestLocalKubeletFailure(t *testing.T) {
 	}
 }
 
-// TestPeerKubeletFailure is what aggregators are told meanwhile.
+// TestPeerKubeletFailure checks what aggregators receive meanwhile.
 func TestPeerKubeletFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Hour)

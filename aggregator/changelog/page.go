@@ -79,19 +79,19 @@ func (s *Sender) describe(p *page) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var failed, outdated []*target
-	for _, t := range s.targets {
-		if t.err != nil && !t.Stopping {
-			failed = append(failed, t)
-		} else if !t.Capabilities.Has(roster.CanRecord) {
-			outdated = append(outdated, t)
+	var failed, outdated []*recipient
+	for _, to := range s.recipients {
+		if to.err != nil && !to.Stopping {
+			failed = append(failed, to)
+		} else if !to.Capabilities.Has(roster.CanRecord) {
+			outdated = append(outdated, to)
 		}
 	}
 	if len(failed) > 0 {
-		p.Problems = append(p.Problems, fmt.Sprintf("The last update failed for %d of %d agents, so their changes stay in memory. For %s: %v.", len(failed), len(s.targets), failed[0].Name, failed[0].err))
+		p.Problems = append(p.Problems, fmt.Sprintf("The last update failed for %d of %d agents, so their changes stay in memory. For %s: %v.", len(failed), len(s.recipients), failed[0].Name, failed[0].err))
 	}
 	if len(outdated) > 0 {
-		p.Problems = append(p.Problems, fmt.Sprintf("The changes of %d of %d nodes stay in memory, because their agents do not store them. Update these agents, such as that of %s.", len(outdated), len(s.targets), outdated[0].Name))
+		p.Problems = append(p.Problems, fmt.Sprintf("The changes of %d of %d nodes stay in memory, because their agents do not store them. Update these agents, such as that of %s.", len(outdated), len(s.recipients), outdated[0].Name))
 	}
 }
 

@@ -66,8 +66,8 @@ type Sender struct {
 	// stopAnnounced fires when an agent begins to stop.
 	stopAnnounced broadcast.Signal
 
-	mu      sync.Mutex
-	targets []*target // the live agents; each round starts where the previous one stopped
+	mu         sync.Mutex
+	recipients []*recipient // the live agents; each round starts where the previous one stopped
 }
 
 // NewSender returns a Sender, which sends nothing until [Sender.Run].
@@ -131,10 +131,10 @@ func (s *Sender) idle() bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil || t.Stopping })
+	return !slices.ContainsFunc(s.recipients, func(to *recipient) bool { return to.busy || to.err != nil || to.Stopping })
 }
 
-// setMembers updates the targets.
+// setMembers updates the recipients.
 func (s *Sender) setMembers(members []roster.Member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,25 +142,25 @@ func (s *Sender) setMembers(members []roster.Member) {
 	for _, m := range members {
 		added[m.Name] = m
 	}
-	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
-		if m, ok := added[t.Name]; ok && m.Start.Equal(t.Start) && m.Addr == t.Addr && m.Capabilities == t.Capabilities {
-			delete(added, t.Name)
-			if m.Stopping && !t.Stopping {
-				t.Stopping = true
-				t.retry = time.Time{}
-				t.backoff = backoff{}
+	s.recipients = slices.DeleteFunc(s.recipients, func(to *recipient) bool {
+		if m, ok := added[to.Name]; ok && m.Start.Equal(to.Start) && m.Addr == to.Addr && m.Capabilities == to.Capabilities {
+			delete(added, to.Name)
+			if m.Stopping && !to.Stopping {
+				to.Stopping = true
+				to.retry = time.Time{}
+				to.backoff = backoff{}
 				s.stopAnnounced.Notify()
 			}
 			return false
 		}
 		// The agent's last updates may not have reached its holders, so their history stays in memory.
-		s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) { d.receipts, d.sending = nil, receipt{} })
+		s.cfg.Recorder.withDelivery(to.Name, func(d *delivery) { d.receipts, d.sending = nil, receipt{} })
 		return true
 	})
 	for _, m := range members {
 		if _, ok := added[m.Name]; ok {
 			s.cfg.Recorder.withDelivery(m.Name, (*delivery).reset) // It may have lost its disk.
-			s.targets = append(s.targets, &target{Member: m})
+			s.recipients = append(s.recipients, &recipient{Member: m})
 			if m.Stopping {
 				s.stopAnnounced.Notify()
 			}
@@ -174,30 +174,30 @@ func (s *Sender) served() map[string]bool {
 	deliverable := s.cfg.Recorder.deliverable()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	nodes := make(map[string]bool, len(s.targets))
-	for _, t := range s.targets {
-		nodes[t.Name] = t.err == nil && t.Capabilities.Has(roster.CanRecord)
-		if nodes[t.Name] && !deliverable {
-			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) { nodes[t.Name] = !d.behind() })
+	nodes := make(map[string]bool, len(s.recipients))
+	for _, to := range s.recipients {
+		nodes[to.Name] = to.err == nil && to.Capabilities.Has(roster.CanRecord)
+		if nodes[to.Name] && !deliverable {
+			s.cfg.Recorder.withDelivery(to.Name, func(d *delivery) { nodes[to.Name] = !d.behind() })
 		}
 	}
 	return nodes
 }
 
-// due returns the targets of a round, and marks them as busy. The last round has no limit, and maxUpdates does not
+// due returns the recipients of a round, and marks them as busy. The last round has no limit, and maxUpdates does not
 // apply to stopping agents.
-func (s *Sender) due(last bool) (due []*target) {
+func (s *Sender) due(last bool) (due []*recipient) {
 	if !s.cfg.Recorder.deliverable() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, wholes := time.Now(), 0
-	others := s.targets[:0]
-	for _, t := range s.targets {
+	others := s.recipients[:0]
+	for _, to := range s.recipients {
 		send, whole := false, false
-		if t.available(now) && (last || t.Stopping || len(due) < maxUpdates) {
-			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) {
+		if to.available(now) && (last || to.Stopping || len(due) < maxUpdates) {
+			s.cfg.Recorder.withDelivery(to.Name, func(d *delivery) {
 				whole = d.confirmed.until == 0
 				switch {
 				case last:
@@ -205,36 +205,36 @@ func (s *Sender) due(last bool) (due []*target) {
 				case whole:
 					send = wholes < maxWhole
 				default:
-					send = t.needsPartialUpdate(d, now)
+					send = to.needsPartialUpdate(d, now)
 				}
 			})
 		}
 		if !send {
-			others = append(others, t)
+			others = append(others, to)
 			continue
 		}
 		if whole {
 			wholes++
 		}
-		t.busy = true
-		t.flushed = t.Stopping
-		due = append(due, t)
+		to.busy = true
+		to.flushed = to.Stopping
+		due = append(due, to)
 	}
-	s.targets = append(others, due...)
+	s.recipients = append(others, due...)
 	return due
 }
 
-// sendAll starts a request to each target.
-func (s *Sender) sendAll(ctx context.Context, targets []*target) {
-	for _, t := range targets {
+// sendAll starts a request to each recipient.
+func (s *Sender) sendAll(ctx context.Context, recipients []*recipient) {
+	for _, to := range recipients {
 		s.inFlight <- struct{}{}
 		s.requests.Go(func() {
 			defer func() { <-s.inFlight }()
 			err := ctx.Err()
 			if err == nil {
-				err = s.send(ctx, t.Name, t.flushed)
+				err = s.send(ctx, to.Name, to.flushed)
 			}
-			s.finish(t, err, errors.Is(ctx.Err(), context.Canceled))
+			s.finish(to, err, errors.Is(ctx.Err(), context.Canceled))
 		})
 	}
 }
@@ -264,20 +264,20 @@ func (s *Sender) send(ctx context.Context, node string, stopping bool) error {
 	return err
 }
 
-// finish schedules the next update of a target.
-func (s *Sender) finish(t *target, err error, canceled bool) {
+// finish schedules the next update of a recipient.
+func (s *Sender) finish(to *recipient, err error, canceled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.busy = false
+	to.busy = false
 	switch {
 	case err == nil:
-		t.err, t.backoff = nil, backoff{}
-		t.collected = sleep.NextTick(time.Now(), storeInterval)
-		t.renew = time.Now().Add(spread(heartbeat - storeInterval))
+		to.err, to.backoff = nil, backoff{}
+		to.collected = sleep.NextTick(time.Now(), storeInterval)
+		to.renew = time.Now().Add(spread(heartbeat - storeInterval))
 	case !canceled:
-		s.log.Debug("changes were not delivered", "node", t.Name, "err", err)
-		t.err, t.backoff = err, t.backoff.next(minBackoff, maxBackoff)
-		t.retry = time.Now().Add(spread(t.backoff.wait))
+		s.log.Debug("changes were not delivered", "node", to.Name, "err", err)
+		to.err, to.backoff = err, to.backoff.next(minBackoff, maxBackoff)
+		to.retry = time.Now().Add(spread(to.backoff.wait))
 	}
 }
 

@@ -37,7 +37,7 @@ type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error
 // or the admission leaks. Allocate the state of the nodes after admit returns, so that a query that waits or is
 // refused takes little memory.
 func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout time.Duration) (runFunc, error) {
-	if batch.Contains(ctx) && nodes > 0 { // Batches have their own shares.
+	if batch.InQuery(ctx) && nodes > 0 { // Batches have their own shares.
 		return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
 			return f.runInBatch(ctx, all, attempt)
 		}, nil

@@ -116,7 +116,7 @@ func (r *Reserved) Select(ctx context.Context, nodePeriods []NodePeriod, s Strea
 		for t.From <= t.To {
 			q.From, q.To = t.From, min(t.To, t.From+page-slot)
 			reply, err := via.Select(ctx, t.Node, q, reserve)
-			if state.corrected || err != nil && state.replicas.HasCopies() {
+			if state.corrected || (err != nil && state.replicas.HasCopies()) {
 				return err // the next attempt resumes here
 			}
 			first = cmp.Or(first, err)

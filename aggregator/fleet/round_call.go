@@ -20,14 +20,14 @@ var errInterrupted = errors.New("the response of a node could not be merged")
 
 // runSeries runs a merging of series, in a round with other queries if possible.
 func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]coverage.Coverage, error) {
-	mayShare := batch.Contains(ctx) || isCoalesced(ctx)
+	mayShare := batch.InQuery(ctx) || isCoalesced(ctx)
 	if !mayShare || r.logs != nil {
 		return m.run(ctx, r.send)
 	}
 	switch c := newCall(ctx, r, m); {
 	case !c.gainsFromRound():
 		return m.run(ctx, r.send)
-	case batch.Contains(ctx):
+	case batch.InQuery(ctx):
 		return f.shareInBatch(c)
 	default:
 		return f.coalescer.share(c)

@@ -115,7 +115,7 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 		reply, err := q.Fetch(sent, reserve, func(sent model.Query, reserve func(int) bool) (query.Reply, error) {
 			return via.Select(ctx, t.Node, sent, reserve)
 		})
-		if err == nil || !all[i].corrected && hasSamples(&reply) { // A partial reply stays unless another replica delivers.
+		if err == nil || (!all[i].corrected && hasSamples(&reply)) { // A partial reply stays unless another replica delivers.
 			replies[i] = reply
 		}
 		return err

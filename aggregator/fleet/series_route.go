@@ -29,7 +29,7 @@ func (f *Fleet) route(ctx context.Context, o *eval.Operation) (routing.Route, er
 // maySurvey reports whether ctx belongs to a batch that may read all namespaces. The survey of a caller might lack the
 // namespaces of others.
 func maySurvey(ctx context.Context) bool {
-	return batch.Contains(ctx) && query.CallerOf(batch.Unconfined(ctx)) == nil
+	return batch.InQuery(ctx) && query.CallerOf(batch.Unconfined(ctx)) == nil
 }
 
 // sharedSurvey returns the survey of a subject, which the queries of a batch share, or nil.

@@ -77,13 +77,13 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 func inTurns(queries []batch.Query) []batch.Query {
 	var turns [][]batch.Query
 	counts := map[string]int{}
-	for _, m := range queries {
-		turn := counts[m.Tenant]
-		counts[m.Tenant]++
+	for _, q := range queries {
+		turn := counts[q.Tenant]
+		counts[q.Tenant]++
 		if turn == len(turns) {
 			turns = append(turns, nil)
 		}
-		turns[turn] = append(turns[turn], m)
+		turns[turn] = append(turns[turn], q)
 	}
 	return slices.Concat(turns...)
 }

@@ -12,12 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-
-	"golang.org/x/sync/errgroup"
 )
 
 const (

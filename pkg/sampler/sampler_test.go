@@ -181,7 +181,7 @@ func TestPhaseIsLate(t *testing.T) {
 	}
 }
 
-// TestKubeletFailure: why samples are missing is told of slots that should have some.
+// The reason for missing samples is reported only for slots that should have some.
 func TestKubeletFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := good

@@ -32,9 +32,9 @@ type Latest struct {
 	HasPeriods bool
 	// Unlisted is the reason why Pods may be incomplete. It is empty if Pods is complete.
 	Unlisted string
-	// Silent is the kubelet failure that explains an outdated or missing scrape. It is empty
+	// KubeletFailure explains an outdated or missing scrape. It is empty
 	// if the agent reports none.
-	Silent string
+	KubeletFailure string
 	// Local is set if this aggregator has read the kubelet itself. Others have then read other values.
 	Local bool
 }
@@ -71,6 +71,6 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	reply.Periods, reply.HasPeriods = in.Header.PeriodSet()
 	reply.Unlisted = in.End.GetUnlisted()
 	reply.Local = c.local(node) != nil
-	reply.Silent = sampleGapsOf(in).Why
+	reply.KubeletFailure = sampleGapsOf(in).Why
 	return reply, err
 }

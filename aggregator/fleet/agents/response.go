@@ -21,9 +21,9 @@ const (
 	// maxQuoted limits the text quoted from an agent's error, in bytes. It fits one
 	// sentence, and keeps a result with a hundred errors small.
 	maxQuoted = 200
-	// maxSilent is the same limit for a kubelet failure. It fits two sentences, because the
+	// maxReason is the same limit for a kubelet failure. It fits two sentences, because the
 	// remedy comes last.
-	maxSilent = 400
+	maxReason = 400
 )
 
 // read reads a node's whole response and calls each for every item. body is resp.Body
@@ -96,7 +96,7 @@ func sampleGapsOf(in *wire.Reader) (s query.SampleGaps) {
 	for _, g := range in.End.GetGaps() {
 		s.Gaps = append(s.Gaps, query.Gap{From: int64(min(g.GetFrom(), math.MaxUint32)), To: int64(min(g.GetTo(), math.MaxUint32))})
 	}
-	s.Why = oneLine(in.End.GetSilent(), maxSilent)
+	s.Why = oneLine(in.End.GetSilent(), maxReason)
 	if s.Why != "" {
 		s.Newest = int64(min(in.End.GetNewest(), math.MaxInt64))
 		s.Resolution = time.Duration(in.Header.GetResolution()) * time.Second

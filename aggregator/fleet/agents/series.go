@@ -165,12 +165,12 @@ func (r *seriesResult) parse(frames [][]byte, operations int) (err error) {
 		return err
 	}
 	for i := range r.Collections {
-		r.Collections[i].Why = oneLine(r.Collections[i].Why, maxSilent)
+		r.Collections[i].Why = oneLine(r.Collections[i].Why, maxReason)
 	}
 	if r.Scrapes != nil {
 		for _, misses := range r.Scrapes.Misses {
 			for i := range misses {
-				misses[i].Why = oneLine(misses[i].Why, maxSilent)
+				misses[i].Why = oneLine(misses[i].Why, maxReason)
 			}
 		}
 	}

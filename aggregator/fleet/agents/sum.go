@@ -20,11 +20,11 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 	buffer := c.buffer()
 	defer c.buffers.Put(buffer)
 	var records [][]byte
-	var silent query.SampleGaps
+	var gaps query.SampleGaps
 	need := required(q)
 	err := c.negotiate(node, need, func(have roster.Capabilities) (err error) {
 		if c.joined() || !have.Has(need) {
-			records, silent, err = c.sumLocally(ctx, node, q, reserve)
+			records, gaps, err = c.sumLocally(ctx, node, q, reserve)
 			return err
 		}
 		in, err := c.fetch(ctx, node, request{
@@ -36,19 +36,19 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 			}
 		})
 		if err == nil {
-			silent = sampleGapsOf(in)
+			gaps = sampleGapsOf(in)
 		}
 		return err
 	})
 	if err != nil {
-		return silent, err
+		return gaps, err
 	}
 	for _, record := range records {
 		if err := each(record); err != nil {
-			return silent, &Error{Node: node, Outcome: coverage.Truncated, Err: err}
+			return gaps, &Error{Node: node, Outcome: coverage.Truncated, Err: err}
 		}
 	}
-	return silent, nil
+	return gaps, nil
 }
 
 // sumLocally fetches a node's samples, and adds them up.

@@ -25,6 +25,9 @@ func queryOf(ctx context.Context) *startedQuery {
 // Contains reports whether ctx belongs to a batch: to one of its queries, or to the function that sends gathered requests.
 func Contains(ctx context.Context) bool { return batchOf(ctx) != nil }
 
+// InQuery reports whether ctx belongs to a query in a batch, and so may be passed to [Gather] and [Leave].
+func InQuery(ctx context.Context) bool { return queryOf(ctx) != nil }
+
 // Timeout returns the time that the batch of ctx had at its start. It is 0 without a batch or a deadline.
 func Timeout(ctx context.Context) time.Duration {
 	if b := batchOf(ctx); b != nil {

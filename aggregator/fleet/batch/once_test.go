@@ -47,7 +47,7 @@ func TestOnce(t *testing.T) {
 					run(t.Context(), func(ctx context.Context) {
 						f := func() error {
 							calls.Add(1)
-							if Contains(ctx) {
+							if InQuery(ctx) {
 								defer Leave(ctx, 0)()
 							}
 							time.Sleep(time.Second)

@@ -18,7 +18,7 @@ const (
 	maxFull = 4
 	// maxLong is the same for long queries. An agent runs one at a time, so more would only wait there.
 	maxLong = 2
-	// A waiting query holds about nodeBytes for each node, and half as much again for each further distinct list of targets.
+	// A waiting query holds about nodeBytes for each node, and half as much again for each further distinct list of node periods.
 	// Queries of one operation fill a queue when they hold 1/queuePart of GOMEMLIMIT: with a container of 1 GiB,
 	// that is 47 queries to 5000 nodes.
 	nodeBytes = 128

@@ -45,7 +45,7 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 	if whole && len(latest.Chunks) == 0 && has {
 		// The node keeps its last values. Its kubelet does not respond, or its agent has just
 		// started.
-		why := cmp.Or(latest.Silent, "its agent has lost its samples, and has no new one yet")
+		why := cmp.Or(latest.KubeletFailure, "its agent has lost its samples, and has no new one yet")
 		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: errors.New(why), Part: true}
 	}
 	if has && older(latest.Chunks, q.before.slot) {

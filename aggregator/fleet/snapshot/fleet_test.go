@@ -105,9 +105,9 @@ func (f *fleet) Latest(ctx context.Context, node string, q wire.Latest, _ func(i
 		return agents.Latest{}, &agents.Error{Node: node, Outcome: coverage.Refused, Err: err}
 	}
 	f.takesLate = f.takesLate || q.Late
-	latest := agents.Latest{Resolution: cmp.Or(f.every[node], resolution), Retention: time.Hour, Unlisted: f.unlisted[node], Silent: f.silent[node]}
+	latest := agents.Latest{Resolution: cmp.Or(f.every[node], resolution), Retention: time.Hour, Unlisted: f.unlisted[node], KubeletFailure: f.silent[node]}
 	latest.Periods, latest.HasPeriods = f.periods, f.periods != nil
-	if latest.Silent != "" && f.late[node] == 0 {
+	if latest.KubeletFailure != "" && f.late[node] == 0 {
 		return latest, nil
 	}
 	slot := model.SlotOf(time.Unix(q.To, 0), latest.Resolution) - int64(f.late[node])*15

@@ -59,7 +59,7 @@ func (n NodeView) Indexed() period.Set {
 		return period.Set{{To: math.MaxInt64}}
 	}
 	since := a.responded
-	if len(a.indexed) > 0 && a.silent != "" { // The kubelet has failed, so nothing was sampled since.
+	if len(a.indexed) > 0 && a.kubeletFailure != "" { // The kubelet has failed, so nothing was sampled since.
 		since = min(since, a.indexed.Bounds().To)
 	}
 	older := n.past.Union(a.stored).Within(period.Period{To: a.horizon()})

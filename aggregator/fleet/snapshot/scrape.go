@@ -46,9 +46,9 @@ type scrape struct {
 	keep  time.Duration // the node's retention
 	// resolution is the node's sampling interval, which is usually that of the snapshot.
 	resolution time.Duration
-	// silent is the kubelet's error, if the scrape is old or missing for that reason. It
+	// kubeletFailure is the kubelet's error, if the scrape is old or missing for that reason. It
 	// is empty if the agent reports none.
-	silent string
+	kubeletFailure string
 	// responded is the slot of the last round with a complete response, and listed that of the
 	// last round with a complete pod list. 0 means never.
 	responded, listed int64
@@ -134,7 +134,7 @@ func (q *request) index(a *scrape, resp *agents.Latest) {
 // parse validates a node's response for slots up to to. It returns the scrape and the
 // changes to the index. If the response is not whole, absent pods do not count as ended.
 func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []index.Change, error) {
-	a := &scrape{keep: resp.Retention, pods: resp.Chunks, resolution: resp.Resolution, silent: resp.Silent, local: resp.Local}
+	a := &scrape{keep: resp.Retention, pods: resp.Chunks, resolution: resp.Resolution, kubeletFailure: resp.KubeletFailure, local: resp.Local}
 	var before [][]byte
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried

@@ -136,7 +136,7 @@ func (v *View) stateOf(n *node) nodeState {
 	_, m.WrongClock = errors.AsType[query.ClockError](result.Err)
 	switch {
 	case result.Outcome == coverage.OK && a.slot == 0:
-		m.Outcome, m.Err = coverage.NoSamples, cmp.Or(a.silent, "its agent has no sample yet; see its /debug/summary")
+		m.Outcome, m.Err = coverage.NoSamples, cmp.Or(a.kubeletFailure, "its agent has no sample yet; see its /debug/summary")
 	case result.Outcome == coverage.OK && a.slot >= slot:
 		return x
 	case x.scrape != nil && a.slot >= slot: // a partial scrape
@@ -145,8 +145,8 @@ func (v *View) stateOf(n *node) nodeState {
 		switch {
 		case m.Err != "":
 			m.Err = fmt.Sprintf("%s: %s", result.Outcome, m.Err)
-		case a.silent != "":
-			m.Err = a.silent
+		case a.kubeletFailure != "":
+			m.Err = a.kubeletFailure
 		case x.scrape != nil:
 			m.Err = "it has no newer sample"
 		default:

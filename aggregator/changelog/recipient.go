@@ -7,8 +7,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 )
 
-// A target is one process of an agent.
-type target struct {
+// A recipient is one process of an agent.
+type recipient struct {
 	roster.Member
 	busy bool
 	// flushed is set once an update has begun after the agent announced its stop.
@@ -21,33 +21,33 @@ type target struct {
 }
 
 // available reports whether an update to the agent may begin.
-func (t *target) available(now time.Time) bool {
-	return !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry)
+func (r *recipient) available(now time.Time) bool {
+	return !r.busy && r.Capabilities.Has(roster.CanRecord) && !now.Before(r.retry)
 }
 
 // needsPartialUpdate reports whether an update is due for an agent that has confirmed a whole one.
-func (t *target) needsPartialUpdate(d *delivery, now time.Time) bool {
+func (r *recipient) needsPartialUpdate(d *delivery, now time.Time) bool {
 	// A stopping agent gets each change at once, and one update in any case, which extends its watched time.
-	if t.Stopping && (d.behind() || !t.flushed || t.err != nil) {
+	if r.Stopping && (d.behind() || !r.flushed || r.err != nil) {
 		return true
 	}
 	if d.behind() {
-		return !now.Before(t.collected) || d.overstated()
+		return !now.Before(r.collected) || d.overstated()
 	}
-	return !now.Before(t.renew)
+	return !now.Before(r.renew)
 }
 
 // agentStates returns those of the given agents that are alive, and those of them that have announced their stop.
 func (s *Sender) agentStates(agents []string) (alive, stopping []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range s.targets {
-		if !slices.Contains(agents, t.Name) {
+	for _, r := range s.recipients {
+		if !slices.Contains(agents, r.Name) {
 			continue
 		}
-		alive = append(alive, t.Name)
-		if t.Stopping {
-			stopping = append(stopping, t.Name)
+		alive = append(alive, r.Name)
+		if r.Stopping {
+			stopping = append(stopping, r.Name)
 		}
 	}
 	return alive, stopping
@@ -58,9 +58,9 @@ func (s *Sender) startsOf(agents []string) map[string]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	starts := map[string]time.Time{}
-	for _, t := range s.targets {
-		if slices.Contains(agents, t.Name) {
-			starts[t.Name] = t.Start
+	for _, r := range s.recipients {
+		if slices.Contains(agents, r.Name) {
+			starts[r.Name] = r.Start
 		}
 	}
 	return starts

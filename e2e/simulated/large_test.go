@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
@@ -18,6 +19,8 @@ const dashboardPanels = 3
 type largeness struct {
 	// shared counts the requests in which agents have received the operations of several clients' queries.
 	shared atomic.Int64
+	// queried has the names of the nodes whose series a client's query has requested.
+	queried sync.Map
 }
 
 // actLargeFor lets the aggregators of every second seed treat any two nodes as many, from their next start on.
@@ -39,23 +42,24 @@ func (f *fleet) requireSharedRequests() {
 	}
 }
 
-// observe counts the shared requests of an aggregator that does not run yet.
+// observe counts the requests of an aggregator that does not run yet.
 func (l *largeness) observe(a *app.Aggregator) {
 	via := a.Fleet().Via
 	a.Fleet().Via = func(plan agents.ReadPlan) aggregatorfleet.Agents {
 		if plan.Urgent { // Rules share requests in any cluster.
 			return via(plan)
 		}
-		return observedAgents{via(plan), &l.shared}
+		return observedAgents{via(plan), l}
 	}
 }
 
 type observedAgents struct {
 	aggregatorfleet.Agents
-	shared *atomic.Int64
+	*largeness
 }
 
 func (o observedAgents) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	o.queried.Store(node, true)
 	if r.Shared && len(r.Operations) > 1 {
 		o.shared.Add(1)
 	}

@@ -260,8 +260,8 @@ func (j *scrapeJudge) permitted(q *scrapeQuery, now time.Duration) (strictest st
 			continue
 		}
 		for _, l := range t.possibleLapses(now) {
-			// The node may have made a scrape just before its death.
-			diedWithNode := t.reported <= now && l.until > t.died
+			// The node may have made a scrape just before its death, even of a pod that was deleted meanwhile.
+			diedWithNode := t.reported <= now && l.until > t.died-unsavedFor
 			for step := q.from; step <= q.to; step += q.step {
 				strictest = max(strictest, l.permits(q, step, t.interval))
 				if diedWithNode && step >= l.due-rounding && step < l.until+rounding {
@@ -315,7 +315,8 @@ func (j *scrapeJudge) valueRanges(q *scrapeQuery, asked time.Duration) map[truth
 }
 
 // evaluateVariants evaluates a query by pod with Prometheus' engine, for each reading of the least and of the most that
-// Rollcall may have of each target. They differ only around a target's end and around a pause.
+// Rollcall may have of each target. They differ only around a target's end and around a pause. A rate does not grow with the number
+// of samples, so a third variant has the scrapes that survived an earlier crash, but not the last.
 func (j *scrapeJudge) evaluateVariants(q *scrapeQuery, asked time.Duration) (all []truth.Values) {
 	variants := map[int]truth.Database{}
 	for _, t := range j.targets {
@@ -323,12 +324,14 @@ func (j *scrapeJudge) evaluateVariants(q *scrapeQuery, asked time.Duration) (all
 			continue
 		}
 		var series truth.Database
-		for _, least := range q.readings(t, t.saved()) {
-			series = append(series, t.series(q.metric, least, t.earliestEnding(j.now()), j.epoch, j.now()))
+		add := func(scrapes []servedScrape, e ending) {
+			for _, reading := range q.readings(t, scrapes) {
+				series = append(series, t.series(q.metric, reading, e, j.epoch, j.now()))
+			}
 		}
-		for _, most := range q.readings(t, t.served()) {
-			series = append(series, t.series(q.metric, most, t.latestEnding(asked), j.epoch, j.now()))
-		}
+		add(t.saved(), t.earliestEnding(j.now()))
+		add(t.served(), t.latestEnding(asked))
+		add(t.withoutLastUnsaved(), t.earliestEnding(j.now()))
 		for i, s := range series {
 			variants[i] = append(variants[i], s)
 		}

@@ -57,6 +57,10 @@ func testScrapedResultsAreTrueAndAvailable(t *testing.T, seed uint64) {
 		}
 		s.conclude()
 		s.requireSharedRequests()
+		t.Logf("routing has ruled out nodes for %d queries", s.ruledOut)
+		if s.large != nil && s.ruledOut == 0 {
+			t.Error("the test has not reached the routing of large clusters")
+		}
 	}, s.prepare, func(c *churn) { c.actLargeFor(seed) })
 }
 
@@ -69,6 +73,8 @@ type turnover struct {
 	schedulable []string
 	// outdated has the pods that the current rollout has yet to replace.
 	outdated []*trueTarget
+	// ruledOut counts the queries for which routing has omitted a node because of the metrics of its jobs.
+	ruledOut int
 }
 
 func (s *turnover) jobs() []*scrapedJob {
@@ -116,12 +122,33 @@ func (s *turnover) poll(d time.Duration) {
 		s.wait(min(pollEvery, max(end-s.now(), time.Second)))
 		a := pickOne(s, s.all...)
 		if s.get(a, "/readyz").Code == http.StatusOK {
-			s.judge(a, s.randomQuery())
+			s.judgeAndCount(a, s.randomQuery())
 			if s.random.IntN(dashboardOdds) == 0 {
 				s.judgeTogether(a, s.randomDashboard())
 			}
 		}
 		s.continueRollout()
+	}
+}
+
+// judgeAndCount judges a query, and notes whether it has omitted a node that was being scraped. Without a matcher, only the
+// metric can rule out such a node.
+func (s *turnover) judgeAndCount(a *aggregator, q *scrapeQuery) {
+	mayBeCached := q.from < q.to
+	if s.large == nil || q.label != "" || mayBeCached {
+		s.judge(a, q)
+		return
+	}
+	s.large.queried.Clear()
+	s.judge(a, q)
+	isOmitted := func(t *trueTarget) bool {
+		scrapes := t.served()
+		isScraped := len(scrapes) > 0 && scrapes[0].at < q.to && s.nodes[t.node].agent != nil
+		_, isQueried := s.large.queried.Load(t.node)
+		return isScraped && !isQueried
+	}
+	if len(s.podsWhere(isOmitted)) > 0 {
+		s.ruledOut++
 	}
 }
 

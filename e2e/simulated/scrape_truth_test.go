@@ -130,6 +130,17 @@ func (t *trueTarget) saved() []servedScrape {
 	return slices.DeleteFunc(t.served(), func(s servedScrape) bool { return s.unsaved })
 }
 
+// withoutLastUnsaved returns the served scrapes without the last one that a crash may have taken.
+func (t *trueTarget) withoutLastUnsaved() []servedScrape {
+	all := t.served()
+	for i, s := range slices.Backward(all) {
+		if s.unsaved {
+			return slices.Delete(all, i, i+1)
+		}
+	}
+	return all
+}
+
 // aligned returns some scrapes as a rate reads them: a late one is interpolated at its scheduled time, and an extra one is
 // omitted.
 func (t *trueTarget) aligned(scrapes []servedScrape) (all []servedScrape) {

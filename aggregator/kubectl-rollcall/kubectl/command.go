@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
@@ -101,7 +103,7 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 	case o.watch && errors.Is(err, context.Canceled):
 		return 0 // Ctrl-C is the normal way to end --watch
 	}
-	message := explain(err).Error()
+	message := o.connection.explain(err).Error()
 	if !strings.HasPrefix(message, "unknown command") { // cobra puts its suggestions on lines of their own
 		message = printable(message)
 	}
@@ -207,9 +209,9 @@ func (o *options) show(ctx context.Context, build builder) error {
 		}
 		switch { // After a failed query, the next attempt may work.
 		case err != nil && inPlace:
-			err = o.redraw(nil, []string{explain(err).Error()})
+			err = o.redraw(nil, []string{o.connection.explain(err).Error()})
 		case err != nil:
-			_, err = fmt.Fprintln(o.err, printable(explain(err).Error()))
+			_, err = fmt.Fprintln(o.err, printable(o.connection.explain(err).Error()))
 		case inPlace:
 			err = o.redraw(o.tableLines(r), r.remarks())
 		default:
@@ -240,11 +242,14 @@ func notFound(err error) bool {
 	return ok && e.Code == "not_found" && !outdated(e)
 }
 
-// explain adds advice for the user to an error from the aggregator.
-func explain(err error) error {
-	if urlErr := (*url.Error)(nil); errors.As(err, &urlErr) {
+// explain adds advice for the user to an error from the aggregator or the API server.
+func (c *connection) explain(err error) error {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		at, _ := url.Parse(urlErr.URL) // the client has parsed it
-		return fmt.Errorf("no response from the aggregator at %s: %w; check that it is running and, with --server, that kubectl port-forward is too", at.Host, urlErr.Err)
+		return c.noResponse(at.Host, urlErr.Err)
+	}
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Code >= http.StatusInternalServerError {
+		return fmt.Errorf("the API server returned status %d: %w; %s", status.ErrStatus.Code, err, c.outageAdvice())
 	}
 	var apiErr *client.Error
 	if !errors.As(err, &apiErr) {

@@ -34,7 +34,7 @@ func newPage(o *options) *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(o.out, "Open http://%s/ in a browser.\n", listener.Addr())
-			return servePage(c.Context(), listener, api)
+			return o.connection.servePage(c.Context(), listener, api)
 		}}
 	addPort(c, &port)
 	return c
@@ -53,16 +53,16 @@ func listenLocally(ctx context.Context, port uint16) (net.Listener, error) {
 }
 
 // servePage proxies a browser's requests to the aggregator until ctx ends.
-func servePage(ctx context.Context, listener net.Listener, c *client.Client) error {
-	to, err := url.Parse(c.API)
+func (c *connection) servePage(ctx context.Context, listener net.Listener, api *client.Client) error {
+	to, err := url.Parse(api.API)
 	if err != nil {
 		return err
 	}
 	proxy := &httputil.ReverseProxy{
-		Transport: c.HTTP.Transport,
+		Transport: api.HTTP.Transport,
 		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(to) },
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			http.Error(w, err.Error(), http.StatusBadGateway)
+			http.Error(w, c.noResponse(to.Host, err).Error(), http.StatusBadGateway)
 		},
 	}
 	return serveLocally(ctx, listener, proxy)

@@ -146,7 +146,7 @@ func (o *options) setSilence(ctx context.Context, s *silence.Silence) error {
 		return errors.Join(err, o.annotate(ctx, s.Object, key, nil))
 	}
 	if err != nil {
-		remarks = []string{"The annotation is set, but no aggregator has confirmed it: " + sentence(explain(err).Error())}
+		remarks = []string{"The annotation is set, but no aggregator has confirmed it: " + sentence(o.connection.explain(err).Error())}
 	}
 	fmt.Fprintln(o.out, printable(fmt.Sprintf("Silence %s covers %s %s.", s.ID, describeSilence(s), lastingUntil(s.Until, o.now()))))
 	for _, line := range o.remarkLines(remarks) {

@@ -112,7 +112,7 @@ func (in *inspection) record(verb, resource, scope string, err error) {
 	case apierrors.IsForbidden(err):
 		in.missing = append(in.missing, verb+" "+resource+scope)
 	case err != nil:
-		// The cause is not wrapped, because the plugin attributes network errors to an aggregator.
+		// The cause is not wrapped, because the plugin would advise --server, which does not apply to a trial.
 		in.failed = fmt.Errorf("%s %s: %s; check that kubectl get %[2]s works", verb, resource, err.Error())
 	}
 }

@@ -18,6 +18,9 @@ import (
 // user and verb in one line.
 const maxQuote = 200
 
+// authorizationError begins the kubelet's response if its review of the caller's rights has failed.
+const authorizationError = "Authorization error"
+
 // firstLine returns the part of a response body that an error quotes.
 func firstLine(body []byte) []byte {
 	line, _, _ := bytes.Cut(bytes.TrimSpace(body), []byte{'\n'})
@@ -37,7 +40,7 @@ func (c *Client) statusError(resp *Response) *Error {
 		failure.Err = errors.New("redirects are not followed: " + checkEndpoint)
 	case resp.Status == http.StatusUnauthorized:
 		failure.Kind = Unauthorized
-		failure.Err = fmt.Errorf("response %q to %s; the kubelet must accept it (authentication.webhook or an x509 client CA)", line, c.credential())
+		failure.Err = fmt.Errorf("response %q to %s; %s", line, c.credential(), c.unauthorizedAdvice())
 	case resp.Status == http.StatusForbidden:
 		failure.Kind = Forbidden
 		failure.Err = fmt.Errorf("response %q: grant this user the verb get on the resource nodes/stats", line)
@@ -45,12 +48,28 @@ func (c *Client) statusError(resp *Response) *Error {
 		failure.Err = fmt.Errorf("redirects are not followed: is --kubelet-port %d the kubelet's?", c.cfg.Port)
 	case resp.Status == http.StatusNotFound:
 		failure.Err = fmt.Errorf("response %q: is --kubelet-port %d the kubelet's, and its Summary API enabled?", line, c.cfg.Port)
+	case resp.Status >= 500 && bytes.HasPrefix(line, []byte(authorizationError)):
+		failure.Err = fmt.Errorf("response %q: the API server, which checks the rights, is probably down or unreachable for the kubelet", line)
 	case resp.Status >= 500 && resp.Form == Full:
 		failure.Err = fmt.Errorf("response %q: the full form fails as a whole if the statistics of one filesystem do, the light form may work; see the kubelet's log", line)
 	default:
 		failure.Err = fmt.Errorf("response %q: see the kubelet's log", line)
 	}
 	return failure
+}
+
+// unauthorizedAdvice explains status 401. A kubelet also returns it if its review of a token at the API server fails.
+func (c *Client) unauthorizedAdvice() string {
+	const settings = "the kubelet must accept it (authentication.webhook or an x509 client CA)"
+	sendsToken := c.token != nil || c.cfg.TokenFile != ""
+	switch {
+	case !sendsToken:
+		return settings
+	case c.accepted.Load():
+		return "the token has worked before, so the API server, which checks it, is probably down or unreachable for the kubelet"
+	}
+	// The process may have started during an outage.
+	return "the kubelet needs the API server to check a token; if the API server is up, " + settings
 }
 
 // credential describes the credentials sent to the kubelet.

@@ -88,6 +88,8 @@ type Client struct {
 	metrics *http.Transport
 	token   TokenSource // replaces cfg.TokenFile; may be nil
 	stop    context.CancelFunc
+	// accepted is set once the kubelet has accepted the credentials.
+	accepted atomic.Bool
 	// lastSize is the size of the last successful body of each form. It predicts the next size,
 	// which the kubelet does not announce.
 	lastSize [Full + 1]atomic.Int64
@@ -220,6 +222,7 @@ func (c *Client) do(ctx context.Context, resp *Response) *Error {
 		resp.Body, _ = io.ReadAll(io.LimitReader(httpResp.Body, maxErrorBody))
 		return c.statusError(resp)
 	}
+	c.accepted.Store(true)
 	return c.readBody(ctx, httpResp, resp)
 }
 

@@ -38,6 +38,7 @@ func (c *Client) ReadMetrics(ctx context.Context, path string, read func(io.Read
 		return c.metricsStatusError(path, resp.StatusCode, body)
 	}
 	defer resp.Body.Close()
+	c.accepted.Store(true)
 
 	body := &watchedReader{r: resp.Body}
 	err = read(body)

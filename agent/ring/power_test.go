@@ -84,7 +84,7 @@ func TestPowerLossIsDetected(t *testing.T) {
 				}
 				var want period.Set
 				if c.lost {
-					want = period.Set{{From: all[60], To: all[60] + 45}}
+					want = period.Set{{From: all[60], To: all[60] + 75}}
 					all = all[:60]
 				}
 				for range 2 { // A later agent still reports the loss.

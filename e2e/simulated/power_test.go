@@ -12,7 +12,8 @@ import (
 )
 
 // The power fails at powerFails, and the kernel has written back what the agents wrote up to writtenBack. Both are in seconds.
-const writtenBack, powerFails = 442, 476
+// They are as far apart as XFS allows.
+const writtenBack, powerFails = 442, 506
 
 // A powerLoss describes the nodes that lose power, and the directories of their disks that are behind.
 type powerLoss struct {

@@ -29,9 +29,10 @@ const KeepFor = time.Minute
 // for the grant, periods and namespaces of each copy.
 const MaxCopies = 1024
 
-// Writeback is how long an agent's write may stay in the page cache, where a power loss takes it. That is the sum of
-// Linux's defaults for vm.dirty_expire_centisecs and vm.dirty_writeback_centisecs.
-const Writeback = 35 * time.Second
+// Writeback is how long a power loss can take an agent's write. That is the sum of Linux's defaults for
+// vm.dirty_expire_centisecs (30 s), vm.dirty_writeback_centisecs (5 s) and fs.xfs.xfssyncd_centisecs (30 s). On XFS,
+// the size of a file is durable only after the next write of the log.
+const Writeback = 65 * time.Second
 
 // MaxPowerLosses limits [Report.PowerLosses]. Aggregators remember the earlier ones.
 const MaxPowerLosses = 8

@@ -47,6 +47,10 @@ func (f *Fleet) whyNode(view *snapshot.View, node string) string {
 }
 
 func whyMissing(m *coverage.Missing) string {
+	// An agent that is dead for one aggregator is not in the roster of a newer one. kubectl top reaches both in turn.
+	if m.Outcome == coverage.Dead || m.Outcome == coverage.NotInRoster {
+		return fmt.Sprintf("node %s: its agent is down or unreachable", m.Node)
+	}
 	if m.Err == "" {
 		return fmt.Sprintf("node %s: %s", m.Node, m.Outcome)
 	}

@@ -30,7 +30,10 @@ func TestWarning(t *testing.T) {
 		"two reasons, the one of more pods first": {[]missing{
 			{Node: "a", Outcome: coverage.Dead},
 			{Node: "b", Outcome: coverage.Refused, Err: "status 403"}, {Node: "b", Outcome: coverage.Refused, Err: "status 403"},
-		}, "[3 pods left out: node b: refused (status 403); node a: dead]"},
+		}, "[3 pods left out: node b: refused (status 403); node a: its agent is down or unreachable]"},
+		"a dead agent, whether or not the roster has had it": {[]missing{
+			{Node: "n1", Outcome: coverage.Dead, Err: "it stopped"}, {Node: "n2", Outcome: coverage.NotInRoster, Err: "it has not joined"},
+		}, "[2 pods left out: nodes n1, n2: its agent is down or unreachable]"},
 		"more reasons than anyone reads": {[]missing{
 			{Node: "a", Err: "one"}, {Node: "b", Err: "two"}, {Node: "c", Err: "three"}, {Node: "d", Err: "four"}, {Node: "e", Err: "five"},
 		}, "[5 pods left out: node a:  (one); node b:  (two); node c:  (three); 2 more nodes for other reasons]"},

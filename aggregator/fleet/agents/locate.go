@@ -47,7 +47,8 @@ func (c *Client) locate(node string) (agent, error) {
 	case roster.Left:
 		return agent{}, &Error{Node: node, Outcome: coverage.NotInRoster, Err: fmt.Errorf("its agent at %v has left", m.Addr)}
 	}
-	return agent{}, &Error{Node: node, Outcome: coverage.NotInRoster, Err: errors.New("its agent has never joined the roster")}
+	// The roster lacks an agent that died before this aggregator started, or long ago.
+	return agent{}, &Error{Node: node, Outcome: coverage.NotInRoster, Err: errors.New("its agent is down, or has not joined the roster")}
 }
 
 func agentOf(m roster.Member) agent {

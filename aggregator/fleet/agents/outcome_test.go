@@ -59,7 +59,7 @@ func TestFailures(t *testing.T) {
 		{name: "left the roster", want: coverage.NotInRoster, text: "has left", with: func(f *fleet) {
 			f.put(node, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}, roster.Left)
 		}},
-		{name: "never in the roster", want: coverage.NotInRoster, text: "never joined the roster", with: func(*fleet) {}},
+		{name: "never in the roster", want: coverage.NotInRoster, text: "is down, or has not joined the roster", with: func(*fleet) {}},
 
 		{name: "another agent's certificate", want: coverage.Unauthorized, text: "wanted rollcall://agent/" + node, with: func(f *fleet) {
 			f.serve(f.agentTLS("node-2"), frames(node, "x"))

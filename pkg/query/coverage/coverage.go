@@ -36,8 +36,8 @@ const (
 	Unauthorized Outcome = "unauthorized"
 	// VersionSkew means that the node uses another version of the peer API.
 	VersionSkew Outcome = "version_skew"
-	// NotInRoster means that the node is expected, but its agent never joined
-	// the roster or has left it.
+	// NotInRoster means that the node is expected, but its agent has not joined
+	// the roster, has left it, or died before the aggregator started.
 	NotInRoster Outcome = "not_in_roster"
 	// Dead means that the node's agent joined and then stopped responding to
 	// gossip.

@@ -2660,9 +2660,9 @@ components:
             them.
           properties:
             allocatable:
-              description: The allocatable resources of the current nodes. They are
-                set for the whole cluster and a period that ends now, if the caller
-                may see nodes.
+              description: The allocatable resources of the nodes at the end of the
+                period. They are set for the whole cluster, if the caller may see
+                nodes and the states of all are known.
               properties:
                 cpu:
                   description: In millicores.

@@ -212,6 +212,28 @@ func TestStatesOutliveAggregatorsDisksAndNodes(t *testing.T) {
 	})
 }
 
+func TestAllocatableOfAFixedPeriodStays(t *testing.T) {
+	t.Parallel()
+	withStory(t, 0, func(c *churn) {
+		c.create(&core.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: "node-2", UID: c.nodes["node-2"].uid},
+			Status:     core.NodeStatus{Allocatable: core.ResourceList{core.ResourceCPU: resource.MustParse("3"), core.ResourceMemory: resource.MustParse("1Ki")}},
+		})
+		c.wait(time.Minute)
+		end := c.at(c.second() - 30)
+		check := func() {
+			c.wantResponse(http.StatusOK, `"allocatable":{"cpu":3000,"memory":1024}`, "/api/v1/workload", "start", c.at(400), "end", end)
+		}
+		c.wait(5 * time.Minute) // The current nodes then no longer stand for those of the period.
+		check()
+		c.powerOff("node-2")
+		c.wait(noticeAfter + time.Second)
+		c.remove("node-2")
+		c.wait(repairWithin)
+		check()
+	})
+}
+
 func TestStatesOfAnAgentThatCannotRecord(t *testing.T) {
 	t.Parallel()
 	withStory(t, roster.CanRecord, func(c *churn) {

@@ -59,7 +59,7 @@ type Requested struct {
 // A Sum covers all workloads of a result.
 type Sum struct {
 	Requested
-	// Allocatable is that of the current nodes. It is set only for the whole cluster and a period that ends now, if the caller may see nodes.
+	// Allocatable covers the nodes at the end of the period. It is set only for the whole cluster, if the caller may see nodes and all are known.
 	Allocatable Amounts `json:"allocatable,omitzero"`
 }
 

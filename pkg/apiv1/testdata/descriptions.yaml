@@ -372,7 +372,7 @@
   fields:
     requests: The requests of all pods that have a node. The pods of a revision on one node count with the requests of the newest.
     unused: The part of these requests that is above `p95`.
-    allocatable: The allocatable resources of the current nodes. They are set for the whole cluster and a period that ends now, if the caller may see nodes.
+    allocatable: The allocatable resources of the nodes at the end of the period. They are set for the whole cluster, if the caller may see nodes and the states of all are known.
 
 - title: NamespaceSum
   about: The totals of a namespace's workloads.

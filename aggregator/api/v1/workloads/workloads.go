@@ -33,6 +33,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err := s.check(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
+	deadline := time.Now().Add(q.Timeout)
 	nodes, err := s.nodeSizes(ctx)
 	if err != nil {
 		return nil, err
@@ -72,9 +73,11 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err == nil {
 		err = s.noteAutoscalers(ctx, q.Namespace, result.Workloads)
 	}
-	endsNow := q.To >= time.Now().Add(-sameNodes).Unix()
-	if err == nil && q.Namespace == "" && nodes.visible && endsNow {
+	if err == nil && q.Namespace == "" && nodes.visible {
 		result.Sum.Allocatable = nodes.total
+		if end < time.Now().Add(-sameNodes).Unix() {
+			result.Sum.Allocatable = s.pastAllocatable(ctx, end, time.Until(deadline))
+		}
 	}
 	return result, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -131,6 +132,7 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 		firing = append(firing, problems.Firing{
 			Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
 			Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
+			Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "",
 		})
 	}
 	for _, g := range s.Manager.Groups(visible) {
@@ -144,6 +146,17 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 		return firing, nil, problems.ErrAlertsNotRestored
 	}
 	return firing, counts, nil
+}
+
+// distinguishing returns an alert's labels as text, without those that a problem shows in other fields.
+func distinguishing(all labels.Labels) string {
+	var pairs []string
+	all.Range(func(l labels.Label) {
+		if !slices.Contains([]string{labels.AlertName, "severity", "namespace"}, l.Name) {
+			pairs = append(pairs, l.Name+"="+strconv.Quote(l.Value))
+		}
+	})
+	return strings.Join(pairs, ", ")
 }
 
 // Text returns the annotation that best describes an alert, or "".

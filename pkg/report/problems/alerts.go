@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,26 @@ type Firing struct {
 	// Since is when the alert's condition began to hold, in Unix seconds.
 	Since int64
 	Text  string
+	// Labels describes the alert if it has no Text, as in instance="a", job="b". It may be empty.
+	Labels string
+	// Kept is set if the alert fires only because of keep_firing_for.
+	Kept bool
+}
+
+// detail describes an alert.
+func (a *Firing) detail() string {
+	text := a.Text
+	switch {
+	case text != "":
+	case a.Labels != "":
+		text = a.Name + " is firing for " + a.Labels + "."
+	default:
+		text = a.Name + " is firing."
+	}
+	if a.Kept {
+		return "No longer the case, but the alert has not resolved yet: " + text
+	}
+	return text
 }
 
 // Alerting counts the alerts and rules that a caller may see. It omits alerts with the severity none.
@@ -77,9 +96,9 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 		}
 	}
 	added := map[Name]int{}
-	for _, a := range f.Alerts {
+	for _, a := range keptLast(f.Alerts) {
 		p := f.problemOf(a)
-		if !selects(p) {
+		if !selects(p) || f.nodeHasReturned(a) {
 			continue
 		}
 		candidates := entries[ownerOf(p)]
@@ -103,6 +122,36 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 	return listed
 }
 
+// keptLast moves the kept alerts to the end, so that an entry describes an alert whose condition holds.
+func keptLast(all []Firing) []Firing {
+	var holding, kept []Firing
+	for _, a := range all {
+		if a.Kept {
+			kept = append(kept, a)
+		} else {
+			holding = append(holding, a)
+		}
+	}
+	return append(holding, kept...)
+}
+
+// notReadyAlerts has the built-in alert about a node that is not ready, and its twins.
+var notReadyAlerts = []string{"NodeNotReady", "KubeNodeNotReady", "KubeNodeUnreachable"}
+
+// nodeHasReturned reports whether an alert calls a node not ready that is ready again. The alert resolves minutes later.
+func (f *Facts) nodeHasReturned(a Firing) bool {
+	if a.Object.Kind != state.KindNode || !slices.Contains(notReadyAlerts, a.Name) {
+		return false
+	}
+	node := f.Nodes[a.Object.Name]
+	if node == nil {
+		return false
+	}
+	// An older condition is no return, and may come from a watch that fails.
+	ready := condition(node.Node.Conditions, "Ready")
+	return ready.Status == "True" && ready.Since > a.Since
+}
+
 // reports reports whether an alert about the object of a problem is about that problem.
 func reports(a Firing, p Problem) bool {
 	if a.Object.Name == "" {
@@ -119,9 +168,9 @@ func reports(a Firing, p Problem) bool {
 func (f *Facts) problemOf(a Firing) Problem {
 	p := Problem{
 		Type: Alert, Severity: Warning, Kind: a.Object.Kind, Namespace: a.Object.Namespace, Name: a.Object.Name, Container: a.Container,
-		Since: a.Since, Count: 1, Detail: cmp.Or(a.Text, "The alert is firing."),
+		Since: a.Since, Count: 1, Detail: a.detail(),
 	}
-	if a.Critical {
+	if a.Critical && !a.Kept {
 		p.Severity = Critical
 	}
 	if o := f.Pods[Name{p.Namespace, p.Name}]; o != nil && p.Kind == state.KindPod {

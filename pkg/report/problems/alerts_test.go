@@ -56,3 +56,41 @@ func TestAlerts(t *testing.T) {
 		})
 	}
 }
+
+func TestEntriesOfAlerts(t *testing.T) {
+	notReady := func(node string) Firing {
+		return Firing{Name: "NodeNotReady", Critical: true, Object: state.Ref{Kind: state.KindNode, Name: node}, Since: now - 600, Text: "It is not ready."}
+	}
+	kept := Firing{Name: "SiteDown", Critical: true, Text: "Site a is down.", Kept: true}
+	for name, c := range map[string]struct {
+		alerts []Firing
+		want   []string
+	}{
+		"no annotations": {
+			[]Firing{{Name: "SiteDown", Labels: `instance="a"`}, {Name: "SiteDown", Labels: `instance="b"`}},
+			[]string{`warning 2: SiteDown is firing for instance="a".`},
+		},
+		"no labels either": {[]Firing{{Name: "SiteDown"}}, []string{"warning 1: SiteDown is firing."}},
+		"kept":             {[]Firing{kept}, []string{"warning 1: No longer the case, but the alert has not resolved yet: Site a is down."}},
+		"only one is kept": {
+			[]Firing{kept, {Name: "SiteDown", Critical: true, Text: "Site b is down."}},
+			[]string{"critical 2: Site b is down."},
+		},
+		"the node has returned":       {[]Firing{notReady("returned")}, nil},
+		"the node's state is too old": {[]Firing{notReady("outdated")}, []string{"critical 1: It is not ready."}},
+		"the node is unknown":         {[]Firing{notReady("unknown")}, []string{"critical 1: It is not ready."}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := &Facts{Now: now, Nodes: map[string]*state.Object{}, Alerts: c.alerts}
+			f.node("returned", "True", 30)
+			f.node("outdated", "True", 9000)
+			var got []string
+			for _, p := range Find(f, 10).Problems {
+				got = append(got, fmt.Sprintf("%s %d: %s", p.Severity, p.Count, p.Detail))
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}

@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// agentStart is the time that an agent may take to start on a node that has become ready, in seconds.
+// agentStart is the time that an agent may take to start on a node that has become ready, or in a new pod, in seconds.
 const agentStart = 120
 
 // silentKubelet explains the status Unknown of a node's condition Ready.
@@ -70,9 +70,33 @@ func nodesNotReady(f *Facts) (all []Problem) {
 	return all
 }
 
+// isAgent reports whether a pod has the labels that the manifests give to agents.
+func isAgent(pod *state.Object) bool {
+	name, _ := pod.Labels.Get("app.kubernetes.io/name")
+	component, _ := pod.Labels.Get("app.kubernetes.io/component")
+	return name == "rollcall" && component == "agent"
+}
+
+// replacedAgents returns the nodes whose agent's pod has just been deleted or created, as in an update.
+func replacedAgents(f *Facts) map[string]bool {
+	nodes := map[string]bool{}
+	for _, pod := range f.Pods {
+		if f.Now-max(pod.Created, pod.Deleting) < agentStart && isAgent(pod) {
+			nodes[pod.Pod.Node] = true
+		}
+	}
+	return nodes
+}
+
 func nodesMissing(f *Facts) (all []Problem) {
+	replaced := replacedAgents(f)
 	for _, m := range f.Missing {
 		if m.Outcome == coverage.Stale || m.Outcome == coverage.Canceled { // An agent that restarts is stale.
+			continue
+		}
+		// A new aggregator has no values that could be stale. An agent that is evicted repeatedly always has a new pod.
+		isLasting := m.DownSince != 0 && f.Now-m.DownSince >= agentStart
+		if replaced[m.Node] && !isLasting {
 			continue
 		}
 		p := aboutNode(m.Node, NodeMissing, Critical, fmt.Sprintf("The node has no recent samples (%s).", m.Outcome))

@@ -7,7 +7,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -161,5 +163,16 @@ func TestTryFails(t *testing.T) {
 				t.Errorf("got %s, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestTryEndsWithTheManualsCommand(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/install.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	command := regexp.MustCompile(`(?m)^helm install .*\n`).Find(manual)
+	if command == nil || !strings.Contains(afterTry, string(command)) {
+		t.Errorf("the trial does not end with the manual's command %q", command)
 	}
 }

@@ -40,6 +40,7 @@ const (
 
 // ArchiveAgents stores the files of the cluster log. *agents.Client implements it.
 type ArchiveAgents interface {
+	// ReadClusterLog returns an error that wraps [io/fs.ErrNotExist] if the agent does not have the file.
 	ReadClusterLog(ctx context.Context, agent, file string) ([]byte, error)
 	WriteClusterLog(ctx context.Context, agent, file string, offset int64, content []byte) error
 	DeleteClusterLog(ctx context.Context, agent, file string) error

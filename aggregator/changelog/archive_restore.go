@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -133,6 +134,9 @@ func (r *restorer) round(ctx context.Context) bool {
 		}
 		if err != nil {
 			r.failed.add(stored, storeInterval, fileAge)
+		}
+		// Reports are up to a minute old, so an aggregator may have replaced and deleted the file since.
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			r.log.Info("a file of the cluster log was not restored in full", "agent", c.agent, "file", c.Name, "err", err)
 		}
 	}

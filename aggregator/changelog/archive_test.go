@@ -26,6 +26,7 @@ type shelf struct {
 	id *identity.Source
 	// nodes are the agents that store the logs of their nodes.
 	nodes *fleet
+	log   *slog.Logger // of the aggregators that start
 
 	mu           sync.Mutex
 	ranked       []string
@@ -42,6 +43,7 @@ type shelved struct {
 func newShelf(t *testing.T) *shelf {
 	s := &shelf{t: t, nodes: newFleet(), ranked: []string{"x", "y", "z"}, files: map[storedFile]shelved{}, faults: map[string]func(context.Context) error{}}
 	s.id, _ = newIdentities(t)
+	s.log = slog.New(slog.DiscardHandler)
 	return s
 }
 
@@ -141,7 +143,7 @@ func (s *shelf) start(r *Recorder, filters ...func(file string) bool) (a *Archiv
 			s.with(func() { ranked = s.ranked })
 			return ranked, 2
 		},
-	}, slog.New(slog.DiscardHandler))
+	}, s.log)
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(ctx) })
@@ -201,6 +203,34 @@ func TestHistoryOutlastsAggregators(t *testing.T) {
 			t.Errorf("%d files were fetched, want 3", s.reads)
 		}
 	})
+}
+
+func TestDeletedFileIsNotLogged(t *testing.T) {
+	for name, c := range map[string]struct {
+		err      error
+		isLogged bool
+	}{
+		"deleted since the report": {fs.ErrNotExist, false},
+		"another failure":          {errors.New("connection reset"), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShelf(t)
+				s.leaveFile(Config{})
+				s.faults["x"] = func(context.Context) error { return c.err }
+				var log strings.Builder
+				s.log = slog.New(slog.NewTextHandler(&log, nil))
+				r := successor()
+				_, stop := s.start(r)
+				at(1002)
+				expectPast(t, r)
+				stop()
+				if strings.Contains(log.String(), "not restored in full") != c.isLogged {
+					t.Errorf("the log is %q, want the failure in it: %t", &log, c.isLogged)
+				}
+			})
+		})
+	}
 }
 
 func TestExitingAggregatorKeepsUnrestoredFiles(t *testing.T) {

@@ -3,6 +3,7 @@ package agents
 import (
 	"context"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 
 // ReadClusterLog returns a file of the cluster log from an agent. Errors are of type [*Error], as for the
 // following methods.
+// The error wraps [fs.ErrNotExist] if the agent does not have the file.
 func (c *Client) ReadClusterLog(ctx context.Context, agent, file string) (content []byte, err error) {
 	err = c.sendCluster(ctx, agent, copies.ClusterPath, url.Values{copies.FileParam: {file}}, nil, func(r io.Reader) error {
 		content, err = io.ReadAll(io.LimitReader(r, copies.MaxClusterFileBytes))
@@ -46,6 +48,8 @@ func (c *Client) sendCluster(ctx context.Context, agent, path string, params url
 	switch {
 	case body == nil && resp.Status == http.StatusOK:
 		err = read(resp.Body)
+	case body == nil && resp.Status == http.StatusNotFound:
+		err = fs.ErrNotExist
 	case resp.Status == http.StatusConflict:
 		err = copies.ErrOffset
 	case body == nil || resp.Status != http.StatusNoContent:

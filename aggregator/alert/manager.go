@@ -160,6 +160,7 @@ func (m *Manager) Run(ctx context.Context) {
 		if m.retryRestore(ctx) {
 			changed = true
 		}
+		m.catchUp(ctx)
 		due := m.due(now)
 		if len(due) == 0 && !changed && (len(m.rules) == 0 || time.Since(m.view.Load().at) < min(m.cfg.Interval, exchangeEvery)+pollEvery) {
 			continue

@@ -136,8 +136,9 @@ func TestRestoredEndIsUnconfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		env, in := scenario("xxx.x"), new(inbox)
 		env.Rules.Groups()[0].Rules[0].For = 0
-		env.Store = link{env.Store, func() bool { return minuteOf(time.Now()) == 4 }}
-		_, kill := start(t, Config{}, env, in)
+		cutOff := env
+		cutOff.Store = link{env.Store, func() bool { return minuteOf(time.Now()) >= 4 }}
+		_, kill := start(t, Config{}, cutOff, in)
 		time.Sleep(time.Until(minute(5).Add(5 * time.Second)))
 		kill()
 		start(t, Config{}, env, in)

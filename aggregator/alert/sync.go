@@ -12,6 +12,8 @@ import (
 const (
 	// exchangeEvery is the interval of exchanges with the store, and of notifications, while no alert starts or ends.
 	exchangeEvery = time.Minute
+	// catchUpEvery is the interval of [Manager.catchUp]. It is well below the usual wait for a new aggregator's first evaluation.
+	catchUpEvery = 10 * time.Second
 	// storeTimeout limits a request to the store, which delays notifications.
 	storeTimeout = 3 * time.Second
 	// maxAttempts bounds the writes of one exchange. Each conflict means that another aggregator has written.
@@ -26,6 +28,8 @@ const (
 type storeState struct {
 	// tried is the start of the period in which the store was last used.
 	tried time.Time
+	// lastLoad is the start of the last attempt to read the store.
+	lastLoad time.Time
 	// restored is set once the store has been read, and restoredAt is the time of that.
 	restored   bool
 	restoredAt time.Time
@@ -42,6 +46,42 @@ func (s *storeState) due(now time.Time) bool {
 	due := period.After(s.tried)
 	s.tried = period
 	return due
+}
+
+// isDown reports whether the store fails for a reason that may pass by itself.
+func (s *storeState) isDown() bool {
+	lasting := errors.Is(s.err, sharedstate.ErrNoStore) || errors.Is(s.err, errLaterFormat)
+	return s.err != nil && !lasting
+}
+
+// catchUp uses the store between the periodic exchanges. After an outage, the store has the states from before
+// it, and a new aggregator may restore those. An aggregator that has kept running therefore stores its states as soon
+// as it can, and the new one reads them before it evaluates its rules.
+func (m *Manager) catchUp(ctx context.Context) {
+	if time.Since(m.store.lastLoad) < catchUpEvery {
+		return
+	}
+	version := m.store.version
+	switch {
+	case m.store.isDown():
+		m.exchange(ctx)
+	case m.hasUnconfirmed():
+		m.load(ctx)
+	}
+	if m.store.version != version {
+		m.publish()
+	}
+}
+
+func (m *Manager) hasUnconfirmed() bool {
+	for _, r := range m.rules {
+		for _, e := range r.alerts {
+			if e.Unconfirmed {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // exchange merges the stored states into those in memory, and stores the result. It starts again after a
@@ -64,6 +104,7 @@ func (m *Manager) load(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
+	m.store.lastLoad = time.Now()
 	content, version, err := m.env.Store.Load(ctx)
 	if err != nil {
 		m.storeFailed(fmt.Errorf("read the states of alerts: %w", err))
@@ -79,6 +120,12 @@ func (m *Manager) load(ctx context.Context) bool {
 		return false
 	} else if err != nil {
 		m.log.Warn("the stored states of alerts are damaged, and will be replaced", "err", err)
+	}
+	hasAllAlerts := err == nil && len(content) > 0 && d.Omitted == 0
+	if hasAllAlerts {
+		for key, r := range m.rules {
+			r.restoreAgain(d.Rules[key])
+		}
 	}
 	m.storedResolved = resolvedIn(d.Rules)
 	s.evaluated = 0
@@ -137,6 +184,26 @@ func (m *Manager) storeFailed(err error) {
 		m.log.Warn("alerts will wait anew after a restart", "err", err)
 	}
 	m.store.err = err
+}
+
+// restoreAgain replaces the unconfirmed alerts of a rule, which are only copies of the store's earlier content. An
+// active alert that the store no longer has is dropped. It may have ended so long ago that its end is forgotten.
+func (r *scheduled) restoreAgain(stored storedRule) {
+	newer := make(map[string]storedAlert, len(stored.Alerts))
+	for _, s := range stored.Alerts {
+		newer[keyOf(s.Labels)] = s
+	}
+	for key, e := range r.alerts {
+		s, exists := newer[key]
+		switch {
+		case !e.Unconfirmed:
+		case exists:
+			r.alerts[key] = s.entry()
+			r.alerts[key].Unconfirmed = true
+		case e.active():
+			delete(r.alerts, key)
+		}
+	}
 }
 
 // merge adopts what another aggregator, or this one before its restart, knows about the alerts of a

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,6 +121,44 @@ func TestLateStoreGivesEarlierStart(t *testing.T) {
 		after(20)
 		in.expect(t, "A 5-")
 	})
+}
+
+// The alert ends during an outage of the store. A successor restores it before the survivor can write, and
+// would hold it, because it cannot reach the node.
+func TestRestartDuringOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		timeline string
+		// The outage begins at minute 7, and ends after the evaluation of this minute.
+		end int
+	}{
+		"the survivor has the end":            {endsAtEight, 12},
+		"the survivor has forgotten the end":  {endsAtEight, 30},
+		"the survivor has it pending again":   {"xxxxxxxx...xx.", 12},
+		"the survivor has dropped it pending": {"xxxxxxxx..x.", 12},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				env, in := scenario(c.timeline), new(inbox)
+				var down atomic.Bool
+				survivor := env
+				survivor.Store = link{env.Store, down.Load}
+				start(t, Config{}, survivor, in)
+				after(7)
+				down.Store(true)
+				after(c.end)
+				env.Evaluator = delayed(time.Second, following("?"))
+				successor, _ := start(t, Config{}, env, in)
+				synctest.Wait()
+				down.Store(false)
+				time.Sleep(25 * time.Second)
+				if a := successor.Alerts(nil); len(a) > 0 && a[0].State == Firing {
+					t.Errorf("the successor has %v", a)
+				}
+				after(c.end + 10)
+				in.expect(t, "A 5-", "A 5-8")
+			})
+		})
+	}
 }
 
 func TestAggregatorsDisagree(t *testing.T) {

@@ -2,8 +2,10 @@ package simulated
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/spf13/pflag"
 	core "k8s.io/api/core/v1"
@@ -17,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -75,9 +78,32 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	}
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
-		Register: &f.register, Services: services, Discovery: found,
-		AlertStates: mortalStore{&f.alertStates, a.killed}, Notifications: mortalStore{&f.notifications, a.killed},
+		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found,
+		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
+		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},
 	}, nil
+}
+
+// A configMap is a store that fails while the API server is down.
+type configMap struct {
+	sharedstate.Store
+	down *atomic.Bool
+}
+
+var errAPIDown = errors.New("the API server is down")
+
+func (c configMap) Load(ctx context.Context) ([]byte, string, error) {
+	if c.down.Load() {
+		return nil, "", errAPIDown
+	}
+	return c.Store.Load(ctx)
+}
+
+func (c configMap) Save(ctx context.Context, content []byte, version string) error {
+	if c.down.Load() {
+		return errAPIDown
+	}
+	return c.Store.Save(ctx, content, version)
 }
 
 // readyAuthority implements [app.Authority] for an aggregator whose certificate is installed.

@@ -67,6 +67,8 @@ type fleet struct {
 	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.
 	alertStates, notifications sharedstate.Memory
+	// apiDown is set while the API server is down.
+	apiDown atomic.Bool
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.
@@ -126,6 +128,14 @@ func (f *fleet) setNode(name string, exists bool) {
 		} else {
 			api.Remove(n)
 		}
+	}
+}
+
+// setAPIDown begins or ends an outage of the API server, in which the watches and the ConfigMaps fail.
+func (f *fleet) setAPIDown(down bool) {
+	f.apiDown.Store(down)
+	for _, api := range f.apis {
+		api.SetDown(down)
 	}
 }
 

@@ -59,6 +59,13 @@ func (h *webhook) of(pod string) string {
 	return strings.TrimSpace(h.statuses[pod]) + strings.Repeat(" and a repeated message", h.repeats)
 }
 
+// changesOf returns the changes of a pod's alert, however often each was reported.
+func (h *webhook) changesOf(pod string) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return strings.TrimSpace(h.statuses[pod])
+}
+
 // of returns the states of a pod's alert.
 func (m *alertmanager) of(pod string) string {
 	m.mu.Lock()
@@ -79,6 +86,11 @@ func withReceivers(t *testing.T, test func(*churn, *webhook, *alertmanager)) {
 
 // withRule is like [withReceivers]. timing has the rule's durations in YAML.
 func withRule(t *testing.T, timing string, test func(*churn, *webhook, *alertmanager)) {
+	withAlertRules(t, `{alert: Exists, `+timing+`, expr: 'max by (namespace, pod) (kube_pod_info{namespace="shop"})'}`, test)
+}
+
+// withAlertRules is like [withReceivers]. list has the rules in YAML, separated by commas.
+func withAlertRules(t *testing.T, list string, test func(*churn, *webhook, *alertmanager)) {
 	dir := t.TempDir()
 	write := func(name, content string) string {
 		path := filepath.Join(dir, name)
@@ -87,7 +99,7 @@ func withRule(t *testing.T, timing string, test func(*churn, *webhook, *alertman
 		}
 		return path
 	}
-	rules := `groups: [{name: test, rules: [{alert: Exists, ` + timing + `, expr: 'max by (namespace, pod) (kube_pod_info{namespace="shop"})'}]}]`
+	rules := `groups: [{name: test, rules: [` + list + `]}]`
 	direct := &webhook{statuses: map[string]string{}, seen: map[string]bool{}}
 	var routed *alertmanager
 	withChurn(t, 0, 1, func(c *churn) { test(c, direct, routed) }, func(c *churn) {

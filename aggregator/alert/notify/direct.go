@@ -74,8 +74,8 @@ func newDirect(cfg alert.Config, store sharedstate.Store, silences *silence.Inde
 	return d
 }
 
-// run starts a round after each evaluation, and repeats it while messages wait. It also does so
-// for those that another aggregator has claimed, in order to take over.
+// run starts a round after each evaluation, and repeats it while messages wait or the store is down. It also does so
+// for messages that another aggregator has claimed, in order to take over.
 func (d *direct) run(ctx context.Context) {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
@@ -89,6 +89,7 @@ func (d *direct) run(ctx context.Context) {
 		case <-work.Done():
 		}
 	})
+	d.shared.probe(ctx)
 	var (
 		due       <-chan time.Time
 		lastRound time.Time
@@ -162,6 +163,9 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Dur
 		}
 	}
 	d.retries = pending
+	if d.shared.isDown() {
+		wait, busy = min(wait, rejoinEvery), true
+	}
 	return wait, busy
 }
 

@@ -28,10 +28,11 @@ const (
 type cluster struct {
 	t *testing.T
 	mock
-	store    sharedstate.Memory
-	file     string
-	silences *silence.Index
-	replicas [2]*replica
+	store     sharedstate.Memory
+	storeDown bool
+	file      string
+	silences  *silence.Index
+	replicas  [2]*replica
 	// mail is the server at mail.localhost.
 	mail dialFunc
 }
@@ -88,10 +89,12 @@ func (c *cluster) restart(replicas ...int) {
 	c.kill(replicas...)
 	for _, i := range replicas {
 		r := &replica{store: &c.store}
+		r.cut.Store(c.storeDown)
 		r.direct = newDirect(alert.Config{NotifyFile: c.file}, r, c.silences, c.dial, counters(), discard())
 		r.stop = start(c.t, r.run)
 		c.replicas[i] = r
 	}
+	synctest.Wait()
 }
 
 // evaluate gives all replicas the alerts once a minute.

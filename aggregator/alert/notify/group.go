@@ -87,6 +87,25 @@ type record struct {
 	Silenced bool `json:"inSilence,omitempty"`
 	// SilenceEnded is when a merge found that the silence had ended. It is 0 once the alert is reported again.
 	SilenceEnded int64 `json:"silenceEnded,omitempty"`
+	// InDoubt is set if, after an outage of the store, the last message about the alert may have been its end. The
+	// alert's state is then reported again, whichever it is.
+	InDoubt bool `json:"inDoubt,omitempty"`
+	// Labels are for the message if the alert vanishes. They are nil beyond maxLabelBytes.
+	Labels map[string]string `json:"labels,omitempty"`
+}
+
+// endsWith reports whether a resolved alert ends the record. The end of an earlier period does not, nor an end that
+// another aggregator has since contradicted.
+func (r *record) endsWith(a *alert.Alert) bool {
+	contradicted := !r.InDoubt && r.Confirmed >= a.ResolvedAt.Unix()+seconds(lagAllowance)
+	return a.ResolvedAt.Unix() >= r.Fired && !contradicted
+}
+
+// wasObserved reports whether the last evaluation returned an alert. Otherwise, the alert may fire only because
+// this aggregator has missed its end.
+func wasObserved(a *alert.Alert) bool {
+	evaluated := !a.Unconfirmed && a.Held == ""
+	return a.State == alert.Firing && evaluated && a.KeepFiringSince.IsZero()
 }
 
 func (r *record) setSilenced(silenced bool, now time.Time) {
@@ -112,7 +131,8 @@ type merge struct {
 	// settled is false while the aggregator is too new to conclude that an alert has vanished.
 	settled bool
 
-	records int
+	records    int
+	labelBytes int
 	// untracked counts the firing alerts that exceed the ledger's limits.
 	untracked int
 }
@@ -121,6 +141,9 @@ func (m *merge) apply(alerts []alert.Alert) {
 	for _, g := range m.Groups {
 		maps.DeleteFunc(g.Ended, func(_ string, at int64) bool { return m.since(at) > rememberFor })
 		m.records += len(g.Firing) + len(g.Ended)
+		for _, r := range g.Firing {
+			m.labelBytes += setBytes(r.Labels)
+		}
 	}
 	maps.DeleteFunc(m.Silenced, func(_ string, n silenceNote) bool { return m.since(n.Found) > noteFor })
 	members := map[string][]*alert.Alert{}
@@ -196,16 +219,21 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			}
 			switch {
 			case !firing || a.Unconfirmed || silenced:
+			case r.InDoubt && wasObserved(a):
+				r.InDoubt = false
+				r.SilenceEnded = 0
+				started = append(started, a)
 			case r.SilenceEnded == 0:
 				others = append(others, a)
 			default:
 				resuming = append(resuming, a)
 			}
 			r.Level = a.Level()
+			m.keepLabels(&r, a)
 			g.Firing[id] = r
 		case a.Unconfirmed:
 			// It only keeps a known alert from vanishing.
-		case hasEnded && a.FiredAt.Unix() <= ended && (!firing || m.since(ended) < lagAllowance):
+		case hasEnded && a.FiredAt.Unix() <= ended && (!wasObserved(a) || m.since(ended) < lagAllowance):
 			// The end is already reported.
 		case !firing && m.now.Sub(a.ResolvedAt) > rememberFor/2:
 			// The ledger may have forgotten the end.
@@ -232,6 +260,7 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			if !firing {
 				r.Confirmed = a.ResolvedAt.Unix()
 			}
+			m.keepLabels(&r, a)
 			g.Firing[id] = r
 			m.records++
 			asFiring := *a
@@ -240,6 +269,14 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 		}
 	}
 	m.reportFiring(g, m.withResumed(g, started, resuming), others)
+}
+
+// keepLabels adds an alert's labels to its record, if the ledger has room.
+func (m *merge) keepLabels(r *record, a *alert.Alert) {
+	if r.Labels == nil && m.labelBytes < maxLabelBytes {
+		r.Labels = listedLabels(a)
+		m.labelBytes += setBytes(r.Labels)
+	}
 }
 
 // withResumed adds the alerts whose silence has ended to those that have started. They wait for resumeAfter, unless
@@ -271,8 +308,7 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 		case a.State == alert.Firing && r.Silenced:
 		case a.State == alert.Firing:
 			firing = append(firing, a)
-		// The end of an earlier period does not count, nor one that another aggregator has since contradicted.
-		case a.ResolvedAt.Unix() >= r.Fired && a.ResolvedAt.Unix()+seconds(lagAllowance) > r.Confirmed:
+		case r.endsWith(a):
 			delete(g.Firing, id)
 			g.Ended[id] = a.ResolvedAt.Unix()
 			resolved = append(resolved, a)

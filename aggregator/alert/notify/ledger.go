@@ -17,6 +17,8 @@ import (
 const (
 	// maxGroups and maxRecords bound the groups and the alerts that the ledger tracks.
 	maxGroups, maxRecords = 2000, 10_000
+	// maxLabelBytes bounds the labels in the records, before compression. It suffices for about 1000 alerts.
+	maxLabelBytes = 128 << 10
 	// maxMessages bounds the outbox.
 	maxMessages = 2000
 	// maxDetailBytes bounds the alerts that the messages of the outbox describe, after compression, and

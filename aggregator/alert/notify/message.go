@@ -121,7 +121,7 @@ func list(alerts []*alert.Alert, externalURL string) []listedAlert {
 	for i, a := range alerts {
 		listed[i] = listedAlert{
 			Status: status(a.State == alert.Firing),
-			Labels: bounded(a.Labels, "alertname", "namespace", "severity"), Annotations: bounded(a.Annotations, "summary", "description", "action"),
+			Labels: listedLabels(a), Annotations: bounded(a.Annotations, "summary", "description", "action"),
 			StartsAt: a.FiredAt.UTC(), EndsAt: a.ResolvedAt.UTC(), Since: a.Since().UTC(),
 			GeneratorURL: pageLink(a, externalURL), Fingerprint: fingerprint(a.Labels),
 		}
@@ -129,16 +129,16 @@ func list(alerts []*alert.Alert, externalURL string) []listedAlert {
 	return listed
 }
 
+func listedLabels(a *alert.Alert) map[string]string {
+	return bounded(a.Labels, "alertname", "namespace", "severity")
+}
+
 // firstPage returns as many of the alerts as a message may have. That is at least one, if there is any.
 func firstPage(alerts []listedAlert) []listedAlert {
 	alerts = alerts[:min(len(alerts), maxListed)]
 	size := 0
 	for i, a := range alerts {
-		for _, set := range []map[string]string{a.Labels, a.Annotations} {
-			for name, value := range set {
-				size += pairBytes(name, value)
-			}
-		}
+		size += setBytes(a.Labels) + setBytes(a.Annotations)
 		if size > maxListedBytes {
 			return alerts[:i]
 		}
@@ -147,6 +147,13 @@ func firstPage(alerts []listedAlert) []listedAlert {
 }
 
 func pairBytes(name, value string) int { return len(name) + len(value) + len(`"":"",`) }
+
+func setBytes(set map[string]string) (size int) {
+	for name, value := range set {
+		size += pairBytes(name, value)
+	}
+	return size
+}
 
 // bounded returns at most maxSetBytes of set, which include the names in first.
 func bounded(set labels.Labels, first ...string) map[string]string {

@@ -5,7 +5,8 @@
 // messages, the aggregators share a ledger. The first that sees an alert start or end adds a message
 // to the ledger's outbox. An aggregator claims a receiver before it sends, and removes the message
 // afterwards. A message is therefore repeated only if its sender dies between those steps, or if
-// the ledger's store is unreachable.
+// the ledger's store is unreachable. Each aggregator then continues with its own ledger, and rejoin.go combines
+// them afterwards.
 //
 // The URLs of receivers are secrets. No error, log or page contains any part of one.
 package notify

@@ -121,7 +121,10 @@ func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[strin
 		var gone []listedAlert
 		for _, id := range slices.Sorted(maps.Keys(vanished)) {
 			if r := vanished[id]; r.reaches(level) {
-				gone = append(gone, listedAlert{Status: status(false), StartsAt: time.Unix(r.Fired, 0).UTC(), EndsAt: m.at(), Fingerprint: id})
+				gone = append(gone, listedAlert{
+					Status: status(false), Labels: r.Labels, Annotations: map[string]string{},
+					StartsAt: time.Unix(r.Fired, 0).UTC(), EndsAt: m.at(), Fingerprint: id,
+				})
 			}
 		}
 		ended := atLeast(level, resolved)

@@ -18,6 +18,9 @@ const (
 	// aloneAfter is how long the store may fail before an aggregator sends without it. An outage of the
 	// API server is when alerts matter most, so duplicates are better than silence.
 	aloneAfter = time.Minute
+	// rejoinEvery is how often an aggregator without other work tries a store that fails. Its ledger should be
+	// stored before a new aggregator acts on the one from before the outage.
+	rejoinEvery = 10 * time.Second
 )
 
 // A sharedLedger keeps a ledger in a store, and in memory while the store fails.
@@ -33,8 +36,10 @@ type sharedLedger struct {
 	// err is the store's last error, and failingSince the time of the first in a row.
 	err          error
 	failingSince time.Time
-	// rejoined is when the ledger in memory was last replaced after an outage.
+	// rejoined is when another aggregator's ledger was last read after an outage.
 	rejoined time.Time
+	// startedInOutage is set from a start at which the store failed until the first successful update.
+	startedInOutage bool
 	// last is the result of the last change, whether or not it took effect.
 	last decodedLedger
 }
@@ -43,6 +48,23 @@ type sharedLedger struct {
 type decodedLedger struct {
 	ledger        *ledger
 	text, content []byte
+}
+
+// probe finds out whether the aggregator starts during an outage of the store. The first update may come
+// only after that outage, because an aggregator needs the API server to become ready.
+func (s *sharedLedger) probe(ctx context.Context) {
+	if s.store == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	_, _, err := s.store.Load(ctx)
+	s.startedInOutage = err != nil
+}
+
+// isDown reports whether the store fails for a reason that may pass by itself.
+func (s *sharedLedger) isDown() bool {
+	return s.err != nil && !errors.Is(s.err, sharedstate.ErrNoStore)
 }
 
 // update applies change to the newest ledger, and stores the result. It may call change several
@@ -79,25 +101,40 @@ func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*
 		if err != nil {
 			return nil, err
 		}
-		// The work done during an outage is kept, unless another aggregator has stored its own.
-		if !bytes.Equal(stored, s.stored) {
-			s.content, s.stored = stored, stored
-			if s.err != nil {
-				s.rejoined = time.Now()
-			}
+		if s.err != nil && !bytes.Equal(stored, s.stored) {
+			s.rejoined = time.Now()
 		}
-		l, content := s.apply(s.content, change)
+		if bytes.Equal(s.content, s.stored) { // Nothing was done without the store.
+			s.content, s.stored = stored, stored
+		}
+		l, content := s.apply(s.combine(stored), change)
 		if !bytes.Equal(content, stored) {
 			err = s.store.Save(ctx, content, version)
 		}
 		if err == nil {
 			s.content, s.stored = content, content
+			s.startedInOutage = false
 		}
 		if !errors.Is(err, sharedstate.ErrConflict) {
 			return l, err
 		}
 	}
 	return nil, sharedstate.ErrConflict
+}
+
+// combine returns the content of the store with the work that was done without it.
+func (s *sharedLedger) combine(stored []byte) []byte {
+	if bytes.Equal(stored, s.stored) && !s.startedInOutage {
+		return s.content
+	}
+	l := s.decode(stored).ledger
+	if s.startedInOutage {
+		l.doubtOverdue(time.Now())
+	}
+	if !bytes.Equal(s.content, s.stored) {
+		l.rejoin(s.decode(s.content).ledger, s.decode(s.stored).ledger)
+	}
+	return sharedstate.Compress(l.marshal())
 }
 
 // apply returns the changed ledger and its encoding, which is content if nothing changed.

@@ -16,6 +16,7 @@
 //	template.go  labels and annotations, and confine.go the limits of a namespace's templates
 //	sync.go      the exchange of states through a store, and format.go their encoding
 //	status.go    the view for callers, and page.go the debug page and the metrics
+//	working.go   whether evaluation works, for heartbeats
 //
 // Package rule loads the rules, package notify delivers the alerts, and package history keeps their past.
 package alert

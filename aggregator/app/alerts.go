@@ -72,6 +72,7 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
+	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
 	a.restored = manager.Restored
 	return alerting{
 		manager:  manager,
@@ -81,6 +82,6 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 		past:     history.Reader{Log: a.fleet.Recorder},
 		restored: func() bool { return a.restored() },
 		pages:    []obs.Page{manager.Page(), notifier.Page()},
-		work:     []func(context.Context){reload, manager.Run, notifier.Run},
+		work:     []func(context.Context){reload, manager.Run, notifier.Run, heartbeats},
 	}, nil
 }

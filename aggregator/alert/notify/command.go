@@ -22,7 +22,8 @@ const about = `
 Sends a test alert and its resolution to each receiver of direct messages.
 
 It prints the outcome for each receiver, and fails if a line of the file is invalid
-or a receiver fails. PagerDuty gets an incident of the severity info.
+or a receiver fails. PagerDuty gets an incident of the severity info, and a
+heartbeat gets one request.
 
   kubectl -n rollcall exec deploy/rollcall-aggregator -- /rollcall-aggregator test-message`
 
@@ -66,14 +67,20 @@ func sendTest(ctx context.Context, file string, dial dialFunc, out io.Writer) er
 	a.State, a.ResolvedAt = alert.Inactive, now
 	end := &message{At: now, subject: s, Ended: 1, Alerts: list([]*alert.Alert{a}, "")}
 
+	test := func(r *receiver) error {
+		if r.kind == heartbeat {
+			return r.ping(ctx, dial)
+		}
+		if err := r.send(ctx, dial, start); err != nil {
+			return err
+		}
+		return r.send(ctx, dial, end)
+	}
+
 	receivers, err := readReceivers(file)
 	errs := []error{err}
 	for _, r := range receivers {
-		err := r.send(ctx, dial, start)
-		if err == nil {
-			err = r.send(ctx, dial, end)
-		}
-		if err != nil {
+		if err := test(r); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", r.name, err))
 			continue
 		}

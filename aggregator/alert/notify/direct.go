@@ -189,6 +189,7 @@ func (d *direct) reload() {
 	var err error
 	previous := d.fileError
 	d.receivers, err = readReceivers(d.cfg.NotifyFile)
+	d.receivers = slices.DeleteFunc(d.receivers, func(r *receiver) bool { return r.kind == heartbeat })
 	d.fileError = ""
 	if err != nil {
 		d.fileError = err.Error()

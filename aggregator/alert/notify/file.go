@@ -125,6 +125,9 @@ func (l *receiverList) add(address string) (*receiver, error) {
 func (r *receiver) set(option, value string) error {
 	switch strings.ToLower(option) {
 	case "min-severity":
+		if r.kind == heartbeat {
+			return errors.New("a heartbeat has no option min-severity")
+		}
 		level := alert.LevelOf(value)
 		if !strings.EqualFold(value, level.String()) {
 			return errors.New("min-severity must be info, warning, error or critical")

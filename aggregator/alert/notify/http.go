@@ -75,11 +75,19 @@ func postJSON[T any](ctx context.Context, client *http.Client, u *url.URL, heade
 	if err != nil {
 		return fmt.Errorf("encode the message: %w", err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(body))
+	return exchange(ctx, client, http.MethodPost, u, header, body)
+}
+
+// exchange sends a request, and checks the status of its response. body is JSON, or nil. The errors contain no part
+// of u or header.
+func exchange(ctx context.Context, client *http.Client, method string, u *url.URL, header http.Header, body []byte) error {
+	req, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
 	if err != nil {
 		return errors.New("the URL is invalid")
 	}
-	req.Header.Set("Content-Type", "application/json")
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
 	req.Header.Set("User-Agent", "Rollcall")
 	maps.Copy(req.Header, header)
 	req.Host = cmp.Or(header.Get("Host"), req.Host)

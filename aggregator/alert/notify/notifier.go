@@ -1,5 +1,5 @@
 // Package notify delivers alerts to Alertmanagers, and directly to Slack, Teams, PagerDuty, e-mail
-// and webhooks.
+// and webhooks. It also sends heartbeats.
 //
 // Every aggregator posts all alerts to every Alertmanager, which removes the duplicates. For direct
 // messages, the aggregators share a ledger. The first that sees an alert start or end adds a message
@@ -40,7 +40,9 @@ const (
 // A Notifier implements [alert.Notifier].
 type Notifier struct {
 	alertmanagers []*alertmanager
-	direct        *direct // nil without a file of receivers
+	// direct and heartbeats are nil without a file of receivers.
+	direct     *direct
+	heartbeats *heartbeats
 }
 
 // New returns a Notifier for the destinations in cfg. The aggregators of a cluster share store. If
@@ -67,6 +69,8 @@ func New(cfg alert.Config, store sharedstate.Store, silences *silence.Index, log
 	}
 	if cfg.NotifyFile != "" {
 		n.direct = newDirect(cfg, store, silences, dial, outcomes, log)
+		n.heartbeats = &heartbeats{file: cfg.NotifyFile, destinations: n.alertDestinations, dial: dial, outcomes: outcomes, log: log}
+		n.heartbeats.report.Store(&report{})
 	}
 	return n, nil
 }
@@ -94,6 +98,14 @@ func (n *Notifier) Run(ctx context.Context) {
 	wg.Wait()
 }
 
+// RunHeartbeats sends the heartbeats of the file of receivers until ctx ends. They stop while evaluating returns
+// an error, or a destination of alerts keeps failing.
+func (n *Notifier) RunHeartbeats(ctx context.Context, evaluating func() error) {
+	if n.heartbeats != nil {
+		n.heartbeats.run(ctx, evaluating)
+	}
+}
+
 // Alertmanagers returns the URLs to which alerts are posted, without credentials.
 func (n *Notifier) Alertmanagers() []string {
 	var urls []string
@@ -115,8 +127,17 @@ type Status struct {
 	Error string `json:"error,omitempty"`
 }
 
-// Destinations returns the status of all Alertmanagers and receivers.
+// Destinations returns the status of all Alertmanagers, receivers and heartbeats.
 func (n *Notifier) Destinations() []Status {
+	all := n.alertDestinations()
+	if n.heartbeats != nil {
+		all = append(all, n.heartbeats.report.Load().destinations...)
+	}
+	return all
+}
+
+// alertDestinations is like [Notifier.Destinations], without the heartbeats.
+func (n *Notifier) alertDestinations() []Status {
 	all := []Status{}
 	for _, a := range n.alertmanagers {
 		all = append(all, *a.status.Load())
@@ -142,6 +163,7 @@ func (n *Notifier) Page() obs.Page {
 		}
 		if n.direct != nil {
 			p.Problems = append(p.Problems, n.direct.report.Load().problems...)
+			p.Problems = append(p.Problems, n.heartbeats.report.Load().problems...)
 		}
 		return p
 	}}

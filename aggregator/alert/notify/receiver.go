@@ -24,6 +24,8 @@ const (
 	teams     kind = "teams"
 	pagerDuty kind = "pagerduty"
 	email     kind = "email"
+	// A heartbeat gets no messages, only the requests of [heartbeats].
+	heartbeat kind = "heartbeat"
 )
 
 const (
@@ -67,6 +69,11 @@ func (r *receiver) send(ctx context.Context, dial dialFunc, m *message) error {
 	return postJSON(ctx, client, r.url, r.header, newWebhookPayload(m, r.name))
 }
 
+// ping requests the URL of a heartbeat. GET is the method that Healthchecks, Dead Man's Snitch and Uptime Kuma all accept.
+func (r *receiver) ping(ctx context.Context, dial dialFunc) error {
+	return exchange(ctx, newClient(dial, sendTimeout), http.MethodGet, r.url, r.header, nil)
+}
+
 // parseReceiver parses a URL. Its errors do not quote it.
 func parseReceiver(text string) (*receiver, error) {
 	if strings.ContainsRune(text, 0) {
@@ -102,7 +109,7 @@ func parseReceiver(text string) (*receiver, error) {
 		r.kind = kindOfHost(u.Hostname())
 	default:
 		prefix, scheme, _ := strings.Cut(u.Scheme, "+")
-		if !slices.Contains([]kind{webhook, slack, teams, pagerDuty}, kind(prefix)) || scheme != "http" && scheme != "https" {
+		if !slices.Contains([]kind{webhook, slack, teams, pagerDuty, heartbeat}, kind(prefix)) || scheme != "http" && scheme != "https" {
 			return nil, errors.New("unknown scheme; use the https:// URL that the service shows, smtp://, smtps:// or pagerduty://")
 		}
 		r.kind, u.Scheme = kind(prefix), scheme

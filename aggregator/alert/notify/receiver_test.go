@@ -29,6 +29,8 @@ func TestReadReceivers(t *testing.T) {
 		{"slack+https://chat.example.com/secret\nsecret", "slack-1", "line 2: not a URL"},
 		{"https://events.pagerduty.com/v2/enqueue", "", "integration key"},
 		{"https://hooks.slack.com/triggers/secret", "", "incoming webhook"},
+		{"http://a/secret\nheartbeat+http://a/secret", "webhook-1 heartbeat-2", ""},
+		{"heartbeat+https://a/secret\nmin-severity: warning", "heartbeat-1", "no option min-severity"},
 		{"secret://secret", "", "unknown scheme"},
 		{"http://a/secret http://b/secret", "", "one URL per line"},
 		{"smtp://me:secret/x@mail?from=a@example.com", "", "percent-encode"},

@@ -9,6 +9,7 @@
 //	record.go    the alerts for the history, and incomplete.go whether some may be missing
 //	needs.go     the metrics that a rule needs, and analyze.go the limits on finding them
 //	probe.go     the series that a namespace's rule cannot see, and hints.go what else may mislead a rule
+//	inhibit.go   the alerts that an outage of the API server explains
 //	twins.go     the choice between built-in alerts and those of kube-prometheus-stack
 //	unload.go    the alerts of a rule that is no longer loaded
 //	tracker.go   the state machine of one rule

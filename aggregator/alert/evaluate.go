@@ -204,6 +204,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		m.finish(j, err)
 		return
 	}
+	m.inhibit(j, found)
 
 	h := &holdPolicy{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
 	h.scraped = h.scraped || j.needs.machineSelectors(m.env.Evaluator) > 0

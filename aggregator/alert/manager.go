@@ -62,6 +62,8 @@ type Env struct {
 	Companion Companion
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
+	// APIServerDown reports whether the API server is down. It may be nil.
+	APIServerDown func() bool
 	// TookOver reports whether the aggregator has another's states of objects from before its own start. It may be nil.
 	TookOver func() bool
 	// Delay is how long after its time an evaluation runs. All samples up to that time must have

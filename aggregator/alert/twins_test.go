@@ -60,6 +60,8 @@ func TestTwins(t *testing.T) {
 		{"one built-in twin is disabled", TwinsBuiltin, groups{builtinGroup("JobFailed"), stack}, "JobFailed KubeJobFailed"},
 		{"equal names", TwinsStack, groups{builtinGroup("Watchdog"), stackGroup("Watchdog")}, "Watchdog"},
 		{"a rule does not replace itself", TwinsStack, groups{builtinGroup("Watchdog")}, "Watchdog"},
+		{"an outage never waits for the stack's", TwinsStack, groups{builtinGroup("APIServerDown"), stackGroup("KubeAPIDown")}, "APIServerDown KubeAPIDown"},
+		{"the built-in alert of an outage", TwinsBuiltin, groups{builtinGroup("APIServerDown"), stackGroup("KubeAPIDown")}, "APIServerDown"},
 		{"the closest twin suffices", TwinsStack, groups{builtinGroup("NodeNotReady"), stackGroup("KubeNodeNotReady")}, "KubeNodeNotReady"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -34,21 +34,23 @@ func alertLookback(resolution time.Duration) time.Duration {
 
 // alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
 type alerting struct {
-	manager  *alert.Manager
-	leaks    *trends.LeakSearch
-	notifier *notify.Notifier
-	silences *silence.Index
-	past     history.Reader
-	restored func() bool
-	pages    []obs.Page
-	work     []func(context.Context)
+	manager    *alert.Manager
+	leaks      *trends.LeakSearch
+	notifier   *notify.Notifier
+	silences   *silence.Index
+	past       history.Reader
+	restored   func() bool
+	loadErrors func() []rule.Error
+	pages      []obs.Page
+	work       []func(context.Context)
 }
 
 // source returns the rules and alerts of a port. evaluator must enforce the policy.
-func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, evaluator alert.History, replays *alerts.ReplayLimit, oldest func() int64) *alerts.Source {
+func (c alerting) source(cfg alert.Config, policy query.Policy, evaluator alert.History, replays *alerts.ReplayLimit, oldest func() int64) *alerts.Source {
 	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, Index: c.silences, History: evaluator, Replays: replays, Oldest: oldest}
-	if rules != nil {
-		s.LoadErrors, s.AlertmanagerURLs = rules.Errors, c.notifier.Alertmanagers()
+	if c.manager != nil {
+		s.LoadErrors = c.loadErrors
+		s.AlertmanagerURLs = c.notifier.Alertmanagers()
 		s.Restored = c.restored
 		s.Incomplete = c.manager.Incomplete
 		s.Past = c.past
@@ -56,7 +58,7 @@ func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Poli
 	return s
 }
 
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, handover *changelog.Handover, ready func() error) (alerting, error) {
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, ready func() error) (alerting, error) {
 	if rules == nil {
 		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
 		return alerting{}, nil
@@ -68,20 +70,21 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	leaks := new(trends.LeakSearch)
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, APIServerDown: plane.isDown,
 		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
 	a.restored = manager.Restored
 	return alerting{
-		manager:  manager,
-		leaks:    leaks,
-		notifier: notifier,
-		silences: silences,
-		past:     history.Reader{Log: a.fleet.Recorder},
-		restored: func() bool { return a.restored() },
-		pages:    []obs.Page{manager.Page(), notifier.Page()},
-		work:     []func(context.Context){reload, manager.Run, notifier.Run, heartbeats},
+		manager:    manager,
+		leaks:      leaks,
+		notifier:   notifier,
+		silences:   silences,
+		past:       history.Reader{Log: a.fleet.Recorder},
+		restored:   func() bool { return a.restored() },
+		loadErrors: func() []rule.Error { return plane.loadErrors(rules) },
+		pages:      []obs.Page{manager.Page(), notifier.Page()},
+		work:       []func(context.Context){reload, manager.Run, notifier.Run, heartbeats},
 	}, nil
 }

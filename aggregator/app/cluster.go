@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
@@ -89,6 +90,10 @@ type Connection struct {
 	ScrapeToken func(context.Context) (targets.Token, error)
 	// Allocatable returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
+	// CheckAPIServer returns an error if the API server does not respond, or is not ready. FailingWatches must be set with
+	// it, and returns the resources that cannot be watched, each with the time since which that is so.
+	CheckAPIServer func(context.Context) error
+	FailingWatches func() map[string]time.Time
 	// Authority installs certificates in Env.Identity. It is required if Config.Authority is set.
 	Authority Authority
 	// Services constructs the cluster's servers once the query path exists. It opens files and
@@ -118,9 +123,9 @@ type Backend struct {
 	Routes, Public *http.ServeMux
 	// Survey reports the gossip keys of the members.
 	Survey *debug.Survey
-	// Handover must be served at [changelog.HandoverPath] on Config.Roster.PeerPort, if that is set. The
-	// server must verify the certificates of clients.
-	Handover http.Handler
+	// Handover must be served at [changelog.HandoverPath] on Config.Roster.PeerPort, if that is set. So must APIServer,
+	// at [apiserver.Path], if the connection has CheckAPIServer. The server must verify the certificates of clients.
+	Handover, APIServer http.Handler
 	// Settled returns an error while the aggregator is still waiting for other members. InFleet
 	// also returns one until an agent has been found, the first connections to agents have been
 	// attempted, and the kubelets of Connection.Direct have been read.

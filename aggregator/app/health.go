@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
@@ -16,13 +15,14 @@ import (
 )
 
 // wireJournal supplies Rollcall's own health to PromQL. sink may be nil.
-func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, rules *rule.Loader, sink *sqlsink.Sink, limits *forecast.Forecast) {
+func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, plane controlPlane, sink *sqlsink.Sink, limits *forecast.Forecast) {
 	j.Begun = alerts.restored
 	j.Add(alerts.manager.Supply)
 	j.Add(lostHistory(a.fleet))
 	j.Add(retentionNeeds(limits))
+	j.Add(plane.supply)
 	j.Add(func(add func(labels.Labels, float64)) {
-		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(rules.Errors())))
+		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(alerts.loadErrors())))
 		if sink != nil {
 			add(labels.FromStrings(model.MetricNameLabel, journal.SinkFailing, journal.SinkLabel, "sql"), oneIf(sink.Failing()))
 		}

@@ -159,6 +159,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return err
 	}
 	peers := aggregatorClient{id, cfg.Agents.Dial}
+	plane := a.newControlPlane(kube, peers)
 	changes := a.wireChanges(recorder, inv, keeper, id, peers)
 	limits := forecast.New(forecast.Config{
 		Inventory: inv, Copies: cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: changes.archive.FileBytes, Memory: recorder.Fill,
@@ -166,7 +167,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	ready := new(obs.Probes)
 	canQuery := func() error { return errors.Join(members.search.err(), inv.Ready(), ready.Err()) }
-	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, changes.handover, canQuery)
+	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, plane, changes.handover, canQuery)
 	if err != nil {
 		return err
 	}
@@ -177,7 +178,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.callers = callers
 	replays := new(alerts.ReplayLimit)
 	alertsFor := func(policy query.Policy) *alerts.Source {
-		return alerting.source(cfg.Alerts, rules, policy, evaluator.WithFleet(a.fleet.Scoped(policy)), replays, inv.Oldest)
+		return alerting.source(cfg.Alerts, policy, evaluator.WithFleet(a.fleet.Scoped(policy)), replays, inv.Oldest)
 	}
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
@@ -195,7 +196,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{
 				Fleet: source, Throttling: throttled, Leaks: growing, Rollouts: rollouts, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-				Allocatable: kube.Allocatable, Shortages: limits.Shortages, Onsets: growing, Log: log,
+				Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing, Log: log,
 			},
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
 		}, source)
@@ -229,7 +230,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	var services Services
 	if kube.Services != nil {
 		services, err = kube.Services(ctx, Backend{
-			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Handover: changes.handover, Ready: ready, Listen: a.listen,
+			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Handover: changes.handover, APIServer: plane.monitor, Ready: ready, Listen: a.listen,
 			Evaluator: evaluator, Router: a.fleet.Router, Targets: a.fleet.Targets,
 			Settled: members.settled, InFleet: func() error { return errors.Join(members.inFleet(client.Connected), reader.Ready()) },
 		})
@@ -240,6 +241,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.servers, a.work = services.Servers, append(services.Work, inv.Run)
 	pages := append(services.Pages, inv.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
+	if plane.monitor != nil {
+		a.work = append(a.work, plane.monitor.Run)
+	}
 	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
 	if scraping != nil {
 		a.work = append(a.work, scraping.Run, targetHistory.Run, newFleetFeed(kube, members).run)
@@ -263,7 +267,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())
 	}
 	if rules != nil {
-		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, rules, sink, limits)
+		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, plane, sink, limits)
 	}
 
 	// The plain HTTP servers.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -292,6 +293,21 @@ func (f *fleet) awaitAggregators() {
 	})
 }
 
+const apiServerDown = "api_server_down"
+
+// firstProblem returns the type of the worst problem, or "". It queries the Service from a node, which needs no API server.
+func (f *fleet) firstProblem(ctx context.Context) (string, error) {
+	body, err := f.get(ctx, f.c.Nodes[0], "http://"+f.service+"/api/v1/problem")
+	if err != nil {
+		return "", err
+	}
+	var list struct{ Problems []struct{ Type string } }
+	if err := json.Unmarshal([]byte(body), &list); err != nil || len(list.Problems) == 0 {
+		return "", err
+	}
+	return list.Problems[0].Type, nil
+}
+
 // apiServerStopped stops the API server, for longer than Kubernetes believes in a silent
 // node, and with it an agent, which then cannot enrol before it is back.
 func (f *fleet) apiServerStopped() {
@@ -312,12 +328,22 @@ func (f *fleet) apiServerStopped() {
 	if w.least != 2 || len(w.missing) != 1 || len(w.missing[n.Name]) == 0 {
 		f.Errorf("missing were %v; only %s, which could not enrol, may be", w.missing, n.Name)
 	}
+	if first, err := f.firstProblem(f.Context()); first != apiServerDown {
+		f.Errorf("the first problem is %q, %v; want %s", first, err, apiServerDown)
+	}
 	started := time.Now()
 	if err := f.c.StartAPIServer(f.Context()); err != nil {
 		f.Fatal(err)
 	}
 	f.complete("the agent that waited has enrolled", started)
 	f.Logf("all answer %v after the API server is back", time.Since(started).Round(time.Second))
+	f.eventually("the outage is no longer a problem", func(ctx context.Context) error {
+		first, err := f.firstProblem(ctx)
+		if first == apiServerDown {
+			return errors.New("it is still listed")
+		}
+		return err
+	})
 	for _, node := range f.c.Nodes {
 		points := f.served(node, stopped, 4)
 		during := 0

@@ -81,6 +81,9 @@ func (c *churn) matchingAlerts() namesByObject {
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
 			subjects := c.subjects(r.Expr)
+			if len(subjects) == 0 && slices.Contains(apiServerAlerts, r.Alert) {
+				continue
+			}
 			if len(subjects) == 0 {
 				c.t.Errorf("%s has no subject", r.Alert)
 			}

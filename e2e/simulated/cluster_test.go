@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
 	kubeobjects "github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -73,11 +74,13 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		}
 		mux := http.NewServeMux()
 		mux.Handle("GET "+changelog.HandoverPath, b.Handover)
+		mux.Handle("GET "+apiserver.Path, b.APIServer)
 		handover := obs.Server{Name: "handover", Listener: listener, TLS: env.Identity.ServerConfig(identity.Aggregator), Handler: mux}
 		return app.Services{Servers: []obs.Server{handover}, Work: []func(context.Context){running.Run, watched.Run, watchNodes, discover}}, nil
 	}
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
+		CheckAPIServer: func(ctx context.Context) error { return watcher.CheckServer(ctx, client.CoreV1().RESTClient()) }, FailingWatches: watches.Failing,
 		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found,
 		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
 		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},

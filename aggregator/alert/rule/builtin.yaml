@@ -637,6 +637,41 @@ groups:
 
 - name: rollcall
   rules:
+  # A restart of the API server matches in at most two evaluations. With the check, the delay of evaluations and the
+  # grouping of messages, an outage is sent within five minutes.
+  - alert: APIServerDown
+    expr: max(rollcall_apiserver_down) == 1
+    for: 2m
+    keep_firing_for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The API server is down.
+      description: No aggregator can reach the API server, or it is not ready. Pods cannot be scheduled or scaled. Rollcall no longer sees changes of pods and nodes, and soon no usage, so most other alerts can neither start nor end.
+      action: Check the API server, etcd and the network to them. kubectl needs the API server, so open Rollcall from a node, as Troubleshooting describes.
+      link: /
+
+  - alert: RollcallAggregatorCutOff
+    expr: max by (aggregator) (rollcall_aggregator_cut_off) == 1
+    for: 2m
+    keep_firing_for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: One aggregator cannot reach the API server.
+      description: The aggregator {{ $labels.aggregator }} cannot reach the API server, although another one can. It serves outdated states of pods and nodes.
+      action: Check the network of that aggregator's node, or delete its pod.
+      link: /
+
+  - alert: RollcallWatchFailing
+    expr: max by (resource) (rollcall_watch_failing) == 1
+    for: 2m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Rollcall cannot watch a kind of object.
+      description: The API server is reachable, but Rollcall cannot list or watch {{ $labels.resource }}. It no longer sees their changes, so alerts about them can neither start nor end.
+      action: Read the error in the aggregator's log. If it is a refusal, apply Rollcall's manifests again, which restores its rights.
+      link: /
+
   - alert: RollcallHistoryLost
     expr: count(rollcall_history_lost_seconds > 300)
     for: 10m

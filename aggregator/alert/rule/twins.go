@@ -2,6 +2,9 @@ package rule
 
 import "slices"
 
+// APIServerDown names the built-in alert for an outage of the API server.
+const APIServerDown = "APIServerDown"
+
 // A Twin is an alert of kube-prometheus-stack, with the built-in alerts that together report the same faults.
 type Twin struct {
 	Stack   string
@@ -13,6 +16,7 @@ type Twin struct {
 func Twins() []Twin {
 	return []Twin{
 		{"Watchdog", []string{"Watchdog"}},
+		{"KubeAPIDown", []string{APIServerDown}},
 		{"TargetDown", []string{"ScrapeTargetDown"}},
 		{"KubePodCrashLooping", []string{"ContainerCrashLooping"}},
 		{"KubeContainerWaiting", []string{"ContainerCannotStart", "PodStuckStarting"}},
@@ -37,7 +41,16 @@ func Twins() []Twin {
 	}
 }
 
-// StackTwinOf returns the alert of kube-prometheus-stack that can replace a built-in alert, or "".
+// ReplacementOf is like [StackTwinOf], but returns "" for an alert that must always be evaluated. KubeAPIDown waits for
+// 15 minutes, and needs the API server as a target.
+func ReplacementOf(builtin string) string {
+	if builtin == APIServerDown {
+		return ""
+	}
+	return StackTwinOf(builtin)
+}
+
+// StackTwinOf returns the alert of kube-prometheus-stack that reports the same as a built-in alert, or "".
 func StackTwinOf(builtin string) string {
 	for _, twin := range Twins() {
 		if slices.Contains(twin.Builtin, builtin) {

@@ -157,6 +157,15 @@ NodeDiskRunningOutOfInodes: {title: *filesTitle, unit: share, query: *files}
 RollcallNodesMissing:
   title: Nodes without samples
   query: count by (node) (up{job="kubelet", metrics_path="/metrics"} == 0)
+APIServerDown:
+  title: Time in which the API server was down
+  query: max(rollcall_apiserver_down)
+RollcallAggregatorCutOff:
+  title: Aggregators that cannot reach the API server
+  query: max by (aggregator) (rollcall_aggregator_cut_off)
+RollcallWatchFailing:
+  title: Resources that cannot be watched
+  query: max by (resource) (rollcall_watch_failing)
 RollcallHistoryLost:
   title: Lost time in the last hour of each node
   unit: seconds

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -26,7 +27,8 @@ const (
 )
 
 // enrolmentServer returns the server of --enrol-listen. Agents request certificates from it. Other
-// aggregators read its change logs when they start, and the IDs of its gossip keys to rotate them.
+// aggregators read its change logs when they start, the IDs of its gossip keys to rotate them, and whether it
+// reaches the API server.
 func (c *connection) enrolmentServer(ctx context.Context, b app.Backend) (obs.Server, error) {
 	listener, err := b.Listen(ctx, "--enrol-listen", c.flags.enrolListen)
 	if err != nil {
@@ -37,6 +39,7 @@ func (c *connection) enrolmentServer(ctx context.Context, b app.Backend) (obs.Se
 	mux := http.NewServeMux()
 	mux.Handle("/", enrol.Handler(tokens, c.keeper, agentOf, c.env.Log, c.env.Registry))
 	mux.Handle("GET "+changelog.HandoverPath, b.Handover)
+	mux.Handle("GET "+apiserver.Path, b.APIServer)
 	mux.HandleFunc("GET "+debug.KeysPage, func(w http.ResponseWriter, r *http.Request) {
 		// EnrolmentConfig accepts client certificates only from aggregators.
 		if len(r.TLS.PeerCertificates) == 0 {

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -26,6 +27,7 @@ func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context
 		err := list(limited)
 		cancel()
 		wait := retryEvery
+		wasUnchecked := w.unchecked.Swap(nil)
 		switch {
 		case err == nil:
 			w.forbidden.Store(false)
@@ -41,6 +43,8 @@ func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context
 				w.log.Info("the API server does not serve an optional resource", "resource", w.resource, "meanwhile", w.impact())
 			}
 			absent = true
+		default:
+			w.unchecked.Store(cmp.Or(wasUnchecked, &Failure{Verb: verbList, Since: time.Now(), Err: err}))
 		}
 		if ctx.Err() == nil {
 			w.notify(&Failure{Verb: verbList, Since: since, Err: err})

@@ -29,6 +29,8 @@ type Watcher struct {
 	log       *slog.Logger
 	metrics   *Metrics
 	forbidden atomic.Bool
+	// unchecked is set while the permission for an optional source cannot be checked.
+	unchecked atomic.Pointer[Failure]
 	notify    func(*Failure)
 
 	mu     sync.Mutex
@@ -47,8 +49,9 @@ type Failure struct {
 // name, as in RBAC rules. impact describes the effect of an outage of the API server, for
 // the log.
 func New(resource string, impact func() string, log *slog.Logger, metrics *Metrics) *Watcher {
-	metrics.initSeries(resource)
-	return &Watcher{resource: resource, impact: impact, log: log, metrics: metrics, notify: func(*Failure) {}, failed: map[string]Failure{}}
+	w := &Watcher{resource: resource, impact: impact, log: log, metrics: metrics, notify: func(*Failure) {}, failed: map[string]Failure{}}
+	metrics.add(w)
+	return w
 }
 
 // Notify makes w call f after each failed request, and with nil whenever a watch has begun.

@@ -19,32 +19,40 @@ import (
 const (
 	Alerts               = "ALERTS"
 	AlertsForState       = "ALERTS_FOR_STATE"
+	APIServerDown        = "rollcall_apiserver_down"
+	CutOff               = "rollcall_aggregator_cut_off"
 	HistoryLost          = "rollcall_history_lost_seconds"
 	NotificationsFailing = "rollcall_notifications_failing"
 	RetentionNeed        = "rollcall_retention_need_ratio"
 	RuleSourcesFailing   = "rollcall_rule_sources_failing"
 	RulesFailing         = "rollcall_rules_failing"
 	SinkFailing          = "rollcall_sink_failing"
+	WatchFailing         = "rollcall_watch_failing"
 )
 
 // Help has the description of each of these metrics. Callers must not modify it.
 var Help = map[string]string{
 	Alerts:               "1 for each pending or firing alert.",
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
+	APIServerDown:        "1 while no aggregator can reach the API server, or while that is not ready, otherwise 0.",
+	CutOff:               "1 while this aggregator cannot reach the API server, although another one can.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
 	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more. At least 1 if the limit has been reached.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
+	WatchFailing:         "1 for each resource that cannot be listed or watched, although the API server is reachable.",
 }
 
 // The labels of these metrics.
 const (
-	LimitLabel    = "limit"
-	NodeLabel     = "node"
-	ReceiverLabel = "receiver"
-	SinkLabel     = "sink"
+	AggregatorLabel = "aggregator"
+	LimitLabel      = "limit"
+	NodeLabel       = "node"
+	ReceiverLabel   = "receiver"
+	ResourceLabel   = "resource"
+	SinkLabel       = "sink"
 )
 
 // HasLabel reports whether the series of one of these metrics can have a label.
@@ -52,6 +60,10 @@ func HasLabel(metric, label string) bool {
 	switch metric {
 	case Alerts, AlertsForState:
 		return true
+	case CutOff:
+		return label == AggregatorLabel
+	case WatchFailing:
+		return label == ResourceLabel
 	case HistoryLost:
 		return label == NodeLabel
 	case NotificationsFailing:

@@ -67,7 +67,10 @@ var synonyms = map[Type][]string{
 }
 
 // totals has the built-in alerts that name no object, because they count the problems of a type.
-var totals = map[Type]string{Pending: "PodsUnschedulable", NodeMissing: "RollcallNodesMissing", Retention: "RollcallRetentionAtRisk"}
+var totals = map[Type]string{
+	Pending: "PodsUnschedulable", NodeMissing: "RollcallNodesMissing", Retention: "RollcallRetentionAtRisk",
+	APIServerDown: "APIServerDown", CutOff: "RollcallAggregatorCutOff", WatchFailing: "RollcallWatchFailing",
+}
 
 // withAlerts adds the firing alerts to grouped problems. An alert that reports the same as an entry
 // marks that entry. The others get one entry for each name and namespace.

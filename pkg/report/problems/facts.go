@@ -27,6 +27,7 @@ type Facts struct {
 	// Now is in Unix seconds.
 	Now       int64
 	Selection Selection
+	APIServer APIServer
 	// Pods, Nodes and Claims are the current objects. Claims that are not in Volumes may be omitted.
 	Pods   map[Name]*state.Object
 	Nodes  map[string]*state.Object
@@ -65,7 +66,7 @@ func Find(f *Facts, limit int) List {
 	all = slices.DeleteFunc(all, isOther)
 	slices.SortFunc(all, compare)
 	all = append(group(withoutEchoes(all)), slices.DeleteFunc(shortages(f), isOther)...)
-	all = withAlerts(f, all, selects)
+	all = withAlerts(f, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++

@@ -12,6 +12,12 @@ import (
 type Type string
 
 const (
+	// APIServerDown means that no aggregator can use the API server.
+	APIServerDown Type = "api_server_down"
+	// CutOff means that the aggregator which responds cannot reach the API server, although another one can.
+	CutOff Type = "cut_off"
+	// WatchFailing means that some kinds of objects cannot be watched, although the API server is reachable.
+	WatchFailing Type = "watch_failing"
 	// NodeNotReady means that Kubernetes reports a node as not ready.
 	NodeNotReady Type = "node_not_ready"
 	// NodeMissing means that a node has no recent samples.
@@ -43,7 +49,10 @@ const (
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, BadRollout, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert}
+var Types = []Type{
+	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, BadRollout, OOMKill, CannotStart, Pending, VolumeFull,
+	NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
+}
 
 // A Severity ranks a problem.
 type Severity string
@@ -59,7 +68,7 @@ const (
 type Problem struct {
 	Type     Type     `json:"type"`
 	Severity Severity `json:"severity"`
-	// Kind, Namespace and Name identify the object. Of several pods, it is the worst. An alert or a limit may name none.
+	// Kind, Namespace and Name identify the object. Of several pods, it is the worst. An alert, a limit or an outage may name none.
 	Kind      state.Kind  `json:"kind"`
 	Namespace string      `json:"namespace,omitempty"`
 	Name      string      `json:"name"`

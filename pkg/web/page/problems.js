@@ -12,6 +12,9 @@ import { count, inPageZone, moment } from './units.js';
 
 /** @type {Record<string, string>} */
 const labels = {
+  api_server_down: 'API server down',
+  cut_off: 'Cut off',
+  watch_failing: 'Watch failing',
   crash_loop: 'Crash loop',
   bad_rollout: 'Bad rollout',
   oom_kill: 'OOM kill',
@@ -30,6 +33,14 @@ const labels = {
 
 /** @param {string} type */
 const label = type => labels[type] ?? type;
+
+const mainChecksFailed = 'The main checks could not run, so there may be problems.';
+
+/**
+ * Reports whether the states of pods could not be checked.
+ * @param {{types: string[]}} unchecked
+ */
+const isMainCheck = ({ types }) => types.includes('crash_loop');
 
 /** Paces the refreshes of a large cluster. */
 const nodesPerSecond = 100;
@@ -154,6 +165,7 @@ export class Problems {
     let content;
     if (total) content = [h('h2', {}, `${count(total, 'problem')} ${when}`), this.list(problems)];
     else if (noPods) content = noPodsIn(this.namespace);
+    else if (unchecked.some(isMainCheck)) content = h('p', { class: 'warm' }, mainChecksFailed);
     else content = h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0, when));
     return [
       content,

@@ -582,6 +582,18 @@
     kube_node_status_condition{node="n1", condition="Ready", status="true"} 1x180
     kube_node_status_condition{node="n2", condition="Ready", status="true"} 1x180
   fires: ['RollcallNodesMissing{} 10-65']
+- name: the API server is down for ten minutes, one aggregator is then cut off, and a watch fails later
+  series: |
+    rollcall_apiserver_down 1x9 0x170
+    rollcall_aggregator_cut_off{aggregator="a"} _x20 1x9
+    rollcall_watch_failing{resource="pods"} _x40 1x9
+  fires:
+  - 'APIServerDown{} 2-11'
+  - 'RollcallAggregatorCutOff{aggregator="a"} 22-31'
+  - 'RollcallWatchFailing{resource="pods"} 42-55'
+- name: the API server restarts
+  series: |
+    rollcall_apiserver_down 0 1x1 0x177
 - name: Rollcall fails for an hour
   series: |
     rollcall_history_lost_seconds{node="n1"} 900x59

@@ -48,7 +48,7 @@ func (r *run) findShared(ctx context.Context) (finding, error) {
 func (r *run) key() string {
 	key := fmt.Appendln(nil, model.NewestVisibleSlot(time.Now(), r.Resolution), r.request.Namespace, r.request.Limit)
 	key = fmt.Appendf(key, "%q\n", r.request.Selection)
-	key = fmt.Appendln(key, r.pods.Key(), r.pods.NamesNodes(), r.nodes.Empty(), r.proxies)
+	key = fmt.Appendln(key, r.pods.Key(), r.pods.NamesNodes(), r.nodes.Empty(), r.proxies, r.facts.APIServer)
 	key = fmt.Appendf(key, "%t %#v", r.alertsUnchecked, r.facts.Alerts)
 	return fmt.Sprintf("%x", sha256.Sum256(key))
 }

@@ -65,6 +65,8 @@ type Source struct {
 	Allocatable func(node string) model.Resources
 	// Shortages, if not nil, returns the limits that may not last for the retention. Its error is shown to callers.
 	Shortages func() ([]problems.Shortage, error)
+	// APIServer, if not nil, returns what cannot be read from the API server.
+	APIServer func() problems.APIServer
 	// Log receives panics. It may be nil.
 	Log *slog.Logger
 
@@ -102,6 +104,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.L
 	if err := r.authorize(ctx); err != nil {
 		return problems.List{}, coverage.Coverage{}, err
 	}
+	r.readAPIServer()
 	began := time.Now()
 	if err := r.readAlerts(ctx); err != nil {
 		return problems.List{}, coverage.Coverage{}, err
@@ -177,13 +180,28 @@ func (r *run) readStates(ctx context.Context) (err error) {
 		}
 	})
 	for _, u := range r.covered.Unwatched {
+		why := u.Why
+		if f.APIServer.UnreachableSince != 0 {
+			why = "the API server is unreachable"
+		}
 		if u.Kind == string(state.KindNode) {
-			r.skip(u.Why, problems.NodeNotReady)
+			r.skip(why, problems.NodeNotReady)
 		} else {
-			r.skip(u.Why, append(slices.Clone(ofPodStates), problems.Throttled)...)
+			r.skip(why, append(slices.Clone(ofPodStates), problems.Throttled)...)
 		}
 	}
 	return err
+}
+
+// readAPIServer reads the state of the API server. An outage concerns every caller, but only an administrator can mend a watch.
+func (r *run) readAPIServer() {
+	if r.APIServer == nil {
+		return
+	}
+	r.facts.APIServer = r.APIServer()
+	if r.nodes.Empty() {
+		r.facts.APIServer.Watches = nil
+	}
 }
 
 func (r *run) readAlerts(ctx context.Context) (err error) {

@@ -57,7 +57,7 @@ func TestCoverageOfAllRequests(t *testing.T) {
 		"events of a node":  {command: "node node-1 -o json", when: "/event", want: []string{`"complete": false`, history}},
 		"state of a pod":    {command: "pod pod-1", when: "/pod/", want: []string{history}},
 		"events":            {command: "events", when: always, want: []string{"No events are known", history}},
-		"problems":          {command: "problems", when: always, want: []string{"the check is incomplete", current}},
+		"problems":          {command: "problems", when: always, want: []string{"The check is incomplete", current}},
 		"silent node":       {command: "node node-1", when: always, want: []string{"The usage of the node node-1 between", "is unknown."}, not: []string{"Nothing found"}},
 		"silent node named": {command: "top nodes node-1", when: always, want: []string{"The usage of the node node-1 between", "1 of 1 nodes", "(0)"}, not: []string{"there is no"}},
 		"other node named":  {command: "top nodes node-2 -o json", when: always, want: []string{`"complete": true`}, not: []string{"node-1"}},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -85,8 +86,10 @@ func (r *problemReport) remarks() (lines []string) {
 		lines = append(lines, fmt.Sprintf("Only the worst %d of %d problems are listed.", len(r.Problems), r.Total))
 	case r.NoPods:
 		lines = append(lines, noPods(r.namespace))
+	case r.Total == 0 && slices.ContainsFunc(r.Unchecked, isMainCheck):
+		lines = append(lines, "The main checks could not run, so there may be problems.")
 	case r.Total == 0 && (len(r.Unchecked) > 0 || r.coverage.mayHide()):
-		lines = append(lines, "No problems were found, but the check is incomplete.")
+		lines = append(lines, "The check is incomplete. No problems were found in the rest.")
 	case r.Total == 0:
 		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
 	}
@@ -105,6 +108,9 @@ func (r *problemReport) remarks() (lines []string) {
 	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
 }
+
+// isMainCheck reports whether the states of pods could not be checked.
+func isMainCheck(u problems.Unchecked) bool { return slices.Contains(u.Types, problems.CrashLoop) }
 
 func (r *problemReport) records() [][]string {
 	rows := [][]string{{"severity", "type", "namespace", "kind", "name", "container", "node", "since", "count", "reason", "detail", "message", "alerts"}}

@@ -113,7 +113,7 @@ export const noEvents = (coverage, filtered) => coverage.knownSince
 // noProblems explains an empty list of problems. skipped is set if some checks
 // could not be made. when is "now" or a phrase with a time.
 export const noProblems = (coverage, skipped, when) => coverage.complete && !skipped ? `No problems found ${when}.`
-  : `No problems found ${when}${allAnswered(coverage) ? ' in what could be checked' : ' on the nodes that answered'}.`;
+  : `The check is incomplete. No problems found ${when}${allAnswered(coverage) ? ' in what could be checked' : ' on the nodes that answered'}.`;
 
 // without names what a sum lacks in the time from..to, or returns ''.
 export function without(coverage, from, to) {

@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/pflag"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
@@ -103,4 +105,18 @@ func TestAccountToken(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAccountTokenAdvisesItsComponentOnlyIfRefused(t *testing.T) {
+	account := schema.GroupResource{Resource: "serviceaccounts"}
+	for cause, advises := range map[error]bool{
+		apierrors.NewForbidden(account, "reader", errors.New("no right")): true,
+		apierrors.NewNotFound(account, "reader"):                          true,
+		errors.New("connection refused"):                                  false,
+	} {
+		_, err := newAccountToken(&fakeAccounts{err: cause}, "reader", "agentless", tokenLifetime).get(t.Context())
+		if !errors.Is(err, cause) || strings.Contains(err.Error(), "component agentless") != advises {
+			t.Errorf("after %v: got %v", cause, err)
+		}
+	}
 }

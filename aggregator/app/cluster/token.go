@@ -6,6 +6,7 @@ import (
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -73,7 +74,10 @@ func (t *accountToken) request(ctx context.Context) {
 		Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: &seconds},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		t.err = fmt.Errorf("request a token of the service account %s: %w; the component %s creates the account and grants this right", t.name, err, t.component)
+		t.err = fmt.Errorf("request a token of the service account %s: %w", t.name, err)
+		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+			t.err = fmt.Errorf("%w; the component %s creates the account and grants this right", t.err, t.component)
+		}
 		t.renew = time.Now().Add(tokenRetry)
 		return
 	}

@@ -70,7 +70,7 @@ func pairTwins(groups []*group, side string) {
 	switch side {
 	case TwinsStack:
 		for name := range builtin {
-			builtin.replaceWith(name, stack, rule.ReplacementOf(name))
+			builtin.replaceWith(name, stack, rule.ReplacingTwinOf(name))
 		}
 	case TwinsBuiltin:
 		for name := range stack {
@@ -84,7 +84,7 @@ func (m *Manager) awaitsTwin(builtin *scheduled) bool {
 	if m.loadedAll || m.cfg.Twins != TwinsStack {
 		return false
 	}
-	return rule.ReplacementOf(builtin.rule.Alert) != ""
+	return rule.ReplacingTwinOf(builtin.rule.Alert) != ""
 }
 
 // evaluateUnlessReplaced evaluates the jobs whose twins do not replace them. The twins run first, so that a new

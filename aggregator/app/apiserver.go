@@ -73,16 +73,15 @@ func (c controlPlane) facts() problems.APIServer {
 func (c controlPlane) loadErrors(rules *rule.Loader) []rule.Error {
 	all := rules.Errors()
 	if c.monitor.HadOutageWithin(watchRecovery) {
-		return slices.DeleteFunc(all, rule.Error.OfWatch)
+		return slices.DeleteFunc(all, rule.Error.IsWatchFailure)
 	}
 	return all
 }
 
 // supply is a [journal.Supplier].
 func (c controlPlane) supply(add func(labels.Labels, float64)) {
-	outage := c.monitor.Outage()
-	add(labels.FromStrings(model.MetricNameLabel, journal.APIServerDown), oneIf(outage != nil && !outage.CutOff))
-	if outage != nil && outage.CutOff {
+	add(labels.FromStrings(model.MetricNameLabel, journal.APIServerDown), oneIf(c.isDown()))
+	if outage := c.monitor.Outage(); outage != nil && outage.CutOff {
 		add(labels.FromStrings(model.MetricNameLabel, journal.CutOff, journal.AggregatorLabel, c.aggregator), 1)
 	}
 	for resource := range c.failingWatches() {

@@ -48,7 +48,7 @@ func (l *alertLog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// distinct returns the changes without repetitions.
+// distinct returns the changes without repetitions. Without their ConfigMap, both aggregators send each message.
 func (l *alertLog) distinct() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,11 +90,7 @@ func (c *churn) wantChart(alert string) {
 
 func TestFaultsOfTheAPIServerAreReported(t *testing.T) {
 	t.Parallel()
-	allDown := func(c *churn, fails bool) {
-		for _, api := range c.apis {
-			api.SetDown(fails)
-		}
-	}
+	allDown := func(c *churn, fails bool) { c.setAPIDown(fails) }
 	forbidden := watchertest.Status(apierrors.NewForbidden(schema.GroupResource{Resource: "replicasets"}, "", errors.New("no right")))
 	for name, tt := range map[string]struct {
 		fault  func(c *churn, fails bool)

@@ -80,7 +80,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	}
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
-		CheckAPIServer: func(ctx context.Context) error { return watcher.CheckServer(ctx, client.CoreV1().RESTClient()) }, FailingWatches: watches.Failing,
+		CheckAPIServer: func(ctx context.Context) error { return watcher.CheckServer(ctx, client.CoreV1()) }, FailingWatches: watches.Failing,
 		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found,
 		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
 		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},

@@ -637,16 +637,16 @@ groups:
 
 - name: rollcall
   rules:
-  # A restart of the API server matches in at most two evaluations. With the check, the delay of evaluations and the
-  # grouping of messages, an outage is sent within five minutes.
+  # A restart of a minute matches in at most two evaluations. With the check, the delay of evaluations and the
+  # grouping of messages, an outage is sent within five minutes at the default intervals.
   - alert: APIServerDown
     expr: max(rollcall_apiserver_down) == 1
     for: 2m
     keep_firing_for: 1m
     labels: {severity: critical}
     annotations:
-      summary: The API server is down.
-      description: No aggregator can reach the API server, or it is not ready. Pods cannot be scheduled or scaled. Rollcall no longer sees changes of pods and nodes, and soon no usage, so most other alerts can neither start nor end.
+      summary: The API server is down or unreachable.
+      description: No aggregator is known to reach the API server. If it is down, pods cannot be scheduled or scaled. Rollcall no longer sees changes of pods and nodes, and soon no usage, so most other alerts can neither start nor end.
       action: Check the API server, etcd and the network to them. kubectl needs the API server, so open Rollcall from a node, as Troubleshooting describes.
       link: /
 
@@ -658,7 +658,7 @@ groups:
     annotations:
       summary: One aggregator cannot reach the API server.
       description: The aggregator {{ $labels.aggregator }} cannot reach the API server, although another one can. It serves outdated states of pods and nodes.
-      action: Check the network of that aggregator's node, or delete its pod.
+      action: Check the network of that aggregator's node.
       link: /
 
   - alert: RollcallWatchFailing

@@ -143,7 +143,7 @@ func (l *Loader) publish(current *set, next set) {
 		logged[e.Error()] = true
 	}
 	for _, e := range next.errors {
-		if !logged[e.Error()] && !e.OfWatch() { // The watch logs its own failures.
+		if !logged[e.Error()] && !e.IsWatchFailure() { // The watch logs its own failures.
 			l.log.Warn("rules failed to load", "origin", e.Origin, "err", e.Err, "keeps_earlier_version", e.Stale)
 		}
 	}

@@ -62,8 +62,8 @@ type Error struct {
 	Err   error
 }
 
-// OfWatch reports whether the watch of PrometheusRule objects has failed, rather than a file or an object.
-func (e Error) OfWatch() bool { return e.Origin == objectKind }
+// IsWatchFailure reports whether the watch of PrometheusRule objects has failed, rather than a file or an object.
+func (e Error) IsWatchFailure() bool { return e.Origin == objectKind }
 
 func (e Error) Error() string { return e.Origin + ": " + e.Err.Error() }
 

@@ -41,9 +41,9 @@ func Twins() []Twin {
 	}
 }
 
-// ReplacementOf is like [StackTwinOf], but returns "" for an alert that must always be evaluated. KubeAPIDown waits for
+// ReplacingTwinOf is like [StackTwinOf], but returns "" for an alert that must always be evaluated. KubeAPIDown waits for
 // 15 minutes, and needs the API server as a target.
-func ReplacementOf(builtin string) string {
+func ReplacingTwinOf(builtin string) string {
 	if builtin == APIServerDown {
 		return ""
 	}

@@ -55,7 +55,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	}
 	conn := &connection{flags: c, env: env, kube: kube, watches: watches}
 	result := app.Connection{Services: conn.services, FailingWatches: watches.Failing}
-	result.CheckAPIServer = func(ctx context.Context) error { return watcher.CheckServer(ctx, kube.CoreV1().RESTClient()) }
+	result.CheckAPIServer = func(ctx context.Context) error { return watcher.CheckServer(ctx, kube.CoreV1()) }
 	if env.Rules != nil && c.namespace != "" {
 		configMaps := kube.CoreV1().ConfigMaps(c.namespace)
 		result.AlertStates = configmap.NewState(configMaps, configmap.Alerts)

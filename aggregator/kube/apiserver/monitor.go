@@ -27,6 +27,8 @@ const (
 	checkTimeout = 4 * time.Second
 	// minFailures is how many checks in a row must fail. A single one may have met the restart of one of several API servers.
 	minFailures = 2
+	// minSuccesses is how many checks in a row end an outage. An API server that keeps crashing responds now and then.
+	minSuccesses = 3
 )
 
 // A Config holds the collaborators of a [Monitor]. All are required.
@@ -86,7 +88,7 @@ func (m *Monitor) HadOutageWithin(d time.Duration) bool {
 // Run checks the API server until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var since time.Time
-	failures := 0
+	var failures, successes int
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := m.check(ctx)
@@ -96,9 +98,13 @@ func (m *Monitor) Run(ctx context.Context) {
 		case err == nil:
 			failures = 0
 			m.succeeded.Store(true)
-			m.endOutage()
+			successes++
+			if successes >= minSuccesses {
+				m.endOutage()
+			}
 		default:
-			if failures == 0 {
+			successes = 0
+			if failures == 0 && m.Outage() == nil {
 				since = began
 			}
 			failures++

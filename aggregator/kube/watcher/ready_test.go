@@ -24,9 +24,25 @@ func TestCheckServer(t *testing.T) {
 			http.Error(w, "a text", status)
 		}))
 		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: server.Client().Transport})
-		if err := watcher.CheckServer(t.Context(), client.CoreV1().RESTClient()); (err != nil) != isDown {
+		if err := watcher.CheckServer(t.Context(), client.CoreV1()); (err != nil) != isDown {
 			t.Errorf("status %d: got %v", status, err)
 		}
 		server.Close()
+	}
+}
+
+func TestUnreadyServerThatServesIsNotDown(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/readyz" {
+			http.Error(w, "[-]informer-sync failed", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write([]byte(`{"kind": "NodeList", "apiVersion": "v1"}`))
+	}))
+	defer server.Close()
+	client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: server.Client().Transport})
+	if err := watcher.CheckServer(t.Context(), client.CoreV1()); err != nil {
+		t.Error(err)
 	}
 }

@@ -89,7 +89,7 @@ func (r *problemReport) remarks() (lines []string) {
 	case r.Total == 0 && slices.ContainsFunc(r.Unchecked, isMainCheck):
 		lines = append(lines, "The main checks could not run, so there may be problems.")
 	case r.Total == 0 && (len(r.Unchecked) > 0 || r.coverage.mayHide()):
-		lines = append(lines, "The check is incomplete. No problems were found in the rest.")
+		lines = append(lines, "The check is incomplete. No problems were found in what could be checked.")
 	case r.Total == 0:
 		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
 	}

@@ -1,12 +1,11 @@
 package problems
 
 import (
-	"cmp"
 	"strings"
 )
 
-// watchPatience is how long a watch may fail, in seconds. A short restart of the API server makes it fail until its next retry.
-const watchPatience = 60
+// watchPatienceSeconds is how long a watch may fail. A short restart of the API server makes it fail until its next retry.
+const watchPatienceSeconds = 60
 
 // APIServer describes what an aggregator cannot read from the API server. The zero value means that it can read everything.
 type APIServer struct {
@@ -31,16 +30,16 @@ func (a APIServer) problems(now int64) []Problem {
 		detail := "The aggregator that served this list cannot reach the API server, although another one can." + blind
 		return []Problem{{Type: CutOff, Severity: Critical, Since: a.UnreachableSince, Count: 1, Detail: detail}}
 	case a.UnreachableSince != 0:
-		detail := "The API server is down, or no aggregator can reach it. Nothing can be scheduled or scaled." + blind +
-			" Kubelets stop serving usage within minutes."
+		detail := "The API server is down, or Rollcall cannot reach it." + blind +
+			" While it is down, nothing can be scheduled or scaled, and kubelets soon stop serving usage."
 		return []Problem{{Type: APIServerDown, Severity: Critical, Since: a.UnreachableSince, Count: 1, Detail: detail}}
 	}
 	var resources []string
-	var since int64
+	since := now
 	for _, w := range a.Watches {
-		if now-w.Since > watchPatience {
+		if now-w.Since > watchPatienceSeconds {
 			resources = append(resources, w.Resource)
-			since = min(cmp.Or(since, w.Since), w.Since)
+			since = min(since, w.Since)
 		}
 	}
 	if len(resources) == 0 {

@@ -69,7 +69,10 @@ func (h *handler) sumOnNodes(c *gin.Context, a *response) (served bool) {
 	err := h.cfg.Sums.Sum(c.Request.Context(), a.request, func(found *SumResult) {
 		if err := a.params.checkCoverage(&found.Coverage); err != nil {
 			writeError(c.Writer, err, &found.Coverage)
-		} else if served = len(found.Totals) > 0 || a.request.Namespace == "" || !found.Coverage.WholeExceptSampleGaps(); served {
+			return
+		}
+		served = len(found.Totals) > 0 || a.request.Namespace == "" || !found.Coverage.WholeExceptSampleGaps()
+		if served {
 			a.Result = &query.Result{Coverage: found.Coverage}
 			h.respond(c, a, func(r *renderer, a *response) { r.namespaces(a, slices.Values(found.Totals)) })
 		}

@@ -141,6 +141,8 @@ spec:
         - name: identity
           mountPath: /var/run/rollcall
           readOnly: true
+        - name: enrolment
+          mountPath: /var/run/rollcall-enrolment
       volumes:
       # Survives a container restart, but not the deletion of the pod: see the component
       # persistent. The limit is twice --max-disk (128Mi), plus --max-copies-disk (256Mi) and
@@ -173,3 +175,9 @@ spec:
               audience: rollcall
               expirationSeconds: 3600
               path: token
+      # Keeps the agent's certificate and key if its container restarts. A new one needs the
+      # API server.
+      - name: enrolment
+        emptyDir:
+          medium: Memory
+          sizeLimit: 1Mi

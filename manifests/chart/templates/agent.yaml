@@ -223,6 +223,8 @@ spec:
         - name: identity
           mountPath: /var/run/rollcall
           readOnly: true
+        - name: enrolment
+          mountPath: /var/run/rollcall-enrolment
         {{- if .Values.sources.host }}
         - name: host
           mountPath: /host
@@ -272,6 +274,12 @@ spec:
               audience: rollcall
               expirationSeconds: 3600
               path: token
+      # Keeps the agent's certificate and key if its container restarts. A new one needs the
+      # API server.
+      - name: enrolment
+        emptyDir:
+          medium: Memory
+          sizeLimit: 1Mi
       {{- if .Values.sources.host }}
       - name: host
         hostPath:

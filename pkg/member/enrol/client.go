@@ -165,6 +165,7 @@ func (c *Client) renewIfDue(ctx context.Context) error {
 	now := time.Now().Round(0)
 	c.current, c.renew = cert, now.Add(cert.NotAfter.Sub(now)*2/3)
 	c.log.Info("enrolled", "peer", c.id.Self().String(), "not_after", cert.NotAfter)
+	c.cache()
 	return c.install(roots, bundle)
 }
 

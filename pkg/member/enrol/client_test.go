@@ -96,18 +96,25 @@ func newPlace(t *testing.T) *place {
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate(t, p.ca, aggregator)}, MinVersion: tls.VersionTLS13}
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	log, reg := slog.New(slog.DiscardHandler), prometheus.NewRegistry()
-	p.id = identity.New(self, log, reg)
-	var err error
-	p.c, err = NewClient(Config{
-		Address: server.Listener.Addr().String(), TokenFile: filepath.Join(p.dir, "token"), CAFile: filepath.Join(p.dir, "ca.crt"),
-	}, p.id, log, reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	p.start(t, self, Config{
+		Address: server.Listener.Addr().String(), TokenFile: filepath.Join(p.dir, "token"), CAFile: filepath.Join(p.dir, "ca.crt"), CacheDir: p.dir,
+	})
 	p.write(t, "token", "secret\n")
 	p.publish(t, p.ca)
 	return p
+}
+
+// start replaces the client, as a restart of the agent does.
+func (p *place) start(t *testing.T, agent identity.Peer, cfg Config) {
+	t.Helper()
+	log, reg := slog.New(slog.DiscardHandler), prometheus.NewRegistry()
+	p.id = identity.New(agent, log, reg)
+	var err error
+	p.c, err = NewClient(cfg, p.id, log, reg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.c.Resume()
 }
 
 func (p *place) write(t *testing.T, name, text string) {

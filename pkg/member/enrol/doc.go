@@ -1,7 +1,7 @@
 // Package enrol obtains and renews an agent's certificate automatically.
 //
-// A [Client] generates a key, which never leaves memory, and requests a certificate for
-// it from an aggregator. It authenticates with its pod's service account token, whose
+// A [Client] generates a key, which never leaves the pod's memory, and requests a certificate
+// for it from an aggregator. It authenticates with its pod's service account token, whose
 // only audience is Rollcall. The aggregator (aggregator/pki/enrol) has the API server
 // review the token. It signs a certificate only for the node that the token is bound to.
 //

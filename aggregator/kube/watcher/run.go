@@ -76,7 +76,7 @@ type Store[O, T any] interface {
 
 // Run keeps a store in sync with a source until ctx ends. It must be called only once for
 // w. While the API server is down, the store keeps its contents and Run retries: first after
-// about a second, then less often, but at least once a minute.
+// about a second, then less often, but at least every 10 s. If it responds with errors, Run waits up to a minute.
 func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T]) {
 	if from.Optional {
 		w.awaitPermission(ctx, func(ctx context.Context) error {
@@ -86,25 +86,10 @@ func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Sourc
 	}
 	requests := pagedLists{&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-			got, err := list(ctx, w, from, into, opts)
-			if ctx.Err() == nil {
-				w.recordRequest(verbList, err)
-			}
-			return got, err
+			return request(ctx, w, verbList, func() (runtime.Object, error) { return list(ctx, w, from, into, opts) })
 		},
-		WatchFuncWithContext: func(parent context.Context, opts metav1.ListOptions) (watch.Interface, error) {
-			ctx, cancel := context.WithTimeout(parent, time.Duration(*opts.TimeoutSeconds)*time.Second+watchGrace)
-			opts.FieldSelector = from.Fields
-			opts.LabelSelector = from.Labels
-			events, err := from.Client.Watch(ctx, opts)
-			if parent.Err() == nil {
-				w.recordRequest(verbWatch, err)
-			}
-			if err != nil {
-				cancel()
-				return nil, err
-			}
-			return limitedWatch{events, cancel}, nil
+		WatchFuncWithContext: func(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
+			return request(ctx, w, verbWatch, func() (watch.Interface, error) { return startWatch(ctx, from, opts) })
 		},
 	}}
 	r := cache.NewReflectorWithOptions(requests, new(O), reflectorStore[O, T]{w, into}, cache.ReflectorOptions{Name: w.resource})
@@ -129,6 +114,19 @@ func (set one[O]) Set(o *O) { set(o) }
 func (set one[O]) Delete(*O) { set(nil) }
 
 func (set one[O]) Replace(list []*O) { set(cmp.Or(list...)) }
+
+// startWatch begins a watch that ends soon after its timeout.
+func startWatch[L runtime.Object](ctx context.Context, from Source[L], opts metav1.ListOptions) (watch.Interface, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(*opts.TimeoutSeconds)*time.Second+watchGrace)
+	opts.FieldSelector = from.Fields
+	opts.LabelSelector = from.Labels
+	events, err := from.Client.Watch(ctx, opts)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	return limitedWatch{events, cancel}, nil
+}
 
 // list requests one page, and converts its objects.
 func list[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T], opts metav1.ListOptions) (runtime.Object, error) {

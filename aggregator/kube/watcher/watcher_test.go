@@ -281,3 +281,18 @@ func TestMetricsAreShared(t *testing.T) {
 		t.Errorf("%d series, %v", n, err)
 	}
 }
+
+// After an outage, the API server no longer has the version at which a watch would resume.
+func TestListFollowsSoonAfterALongOutage(t *testing.T) {
+	following(t, func(f *fixture) {
+		f.api.Set(node("a"))
+	}, func(f *fixture) {
+		f.want("before", time.Minute, "a")
+		f.api.SetDown(true)
+		f.api.Set(node("b"))
+		f.want("during", 20*time.Minute, "a")
+		f.api.Intercept(watchertest.NodesPath, watchertest.ToWatches(watchertest.Status(apierrors.NewResourceExpired("too old"))))
+		f.api.SetDown(false)
+		f.want("after", 15*time.Second, "a b")
+	})
+}

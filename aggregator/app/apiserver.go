@@ -2,6 +2,9 @@ package app
 
 import (
 	"cmp"
+	"net"
+	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -9,14 +12,16 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/relay"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
-// watchRecovery is how long watches may go on failing after an outage. They retry at least once a minute.
+// watchRecovery is how long watches may go on failing after an outage. The list of Pods may take a minute.
 const watchRecovery = 90 * time.Second
 
 // A controlPlane reports what the aggregator cannot read from the API server. Each cause is reported once: an outage
@@ -43,6 +48,20 @@ func (a *Aggregator) newControlPlane(kube Connection, peers aggregatorClient) co
 func (c controlPlane) isDown() bool {
 	outage := c.monitor.Outage()
 	return outage != nil && !outage.CutOff
+}
+
+// withRelay returns the handler of --listen, which relays requests while an outage keeps this aggregator unready.
+func (a *Aggregator) withRelay(own http.Handler, port net.Listener, plane controlPlane, ready *obs.Probes) http.Handler {
+	listening, err := netip.ParseAddrPort(port.Addr().String())
+	hasService := err == nil && !listening.Addr().IsLoopback()
+	if plane.monitor == nil || !hasService {
+		return own
+	}
+	needed := func() bool {
+		hasOutage := !plane.monitor.Reaches() || plane.monitor.HadOutageWithin(watchRecovery)
+		return hasOutage && ready.Err() != nil
+	}
+	return relay.New(relay.Config{Needed: needed, Aggregators: a.members.cfg.Aggregators, Port: listening.Port()}, own, a.log)
 }
 
 // failingWatches returns the resources whose watches fail although the API server is reachable.

@@ -117,7 +117,7 @@ func newMembership(cfg Config, gossip *liveRoster, id *identity.Source, kube Con
 		// Other aggregators suggest that there are agents too, although the roster lists none.
 		listed = func() bool { return len(gossip.snapshot().ByRole(identity.Aggregator)) <= 1 }
 	}
-	m.search = &search{gossip: gossip, expected: m.expected.Nodes, listed: listed}
+	m.search = &search{gossip: gossip, expected: m.expected.Nodes, listed: listed, needsKeys: kube.Authority != nil}
 	m.search.ended.Store(cfg.Standalone)
 	return m, nil
 }

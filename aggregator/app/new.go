@@ -132,8 +132,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.members, a.agents = members, client
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 
+	// The check for an outage of the API server.
+	peers := aggregatorClient{id, cfg.Agents.Dial}
+	plane := a.newControlPlane(kube, peers)
+
 	// The delivery of targets to agents, which is nil if scraping is off.
-	scraping, err := a.newSender(&cfg, kube, recorder)
+	scraping, err := a.newSender(&cfg, kube, recorder, plane)
 	if err != nil {
 		return err
 	}
@@ -158,8 +162,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if err != nil {
 		return err
 	}
-	peers := aggregatorClient{id, cfg.Agents.Dial}
-	plane := a.newControlPlane(kube, peers)
 	changes := a.wireChanges(recorder, inv, keeper, id, peers)
 	limits := forecast.New(forecast.Config{
 		Inventory: inv, Copies: cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: changes.archive.FileBytes, Memory: recorder.Fill,
@@ -279,7 +281,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if apiPort != nil {
 		a.servers = append(a.servers, obs.Server{
 			Name: "api", Listener: apiPort, WriteTimeout: cfg.Timeout + apiWrite, MaxHeaderBytes: dashboard.MaxHeaderBytes,
-			Handler: a.api,
+			Handler: a.withRelay(a.api, apiPort, plane, ready),
 		})
 	}
 	if cfg.Standalone {

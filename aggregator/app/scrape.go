@@ -53,7 +53,7 @@ func (c *Config) Discovery(clusterCA string) discovery.Config {
 }
 
 // newSender returns the sender of targets, or nil if scraping is off.
-func (a *Aggregator) newSender(cfg *Config, kube Connection, recorder *changelog.Recorder) (*delivery.Sender, error) {
+func (a *Aggregator) newSender(cfg *Config, kube Connection, recorder *changelog.Recorder, plane controlPlane) (*delivery.Sender, error) {
 	if !cfg.Scrape.Enabled {
 		return nil, nil
 	}
@@ -61,7 +61,9 @@ func (a *Aggregator) newSender(cfg *Config, kube Connection, recorder *changelog
 		return nil, errors.New("--scrape needs --watch-pods and --expected-nodes=kubernetes")
 	}
 	isDown := func(node string) bool { return history.DownSince(recorder, node) != 0 }
-	return delivery.New(delivery.Config{Discovery: kube.Discovery, Agents: a.agents, Members: a.members.gossip.agents, IsDown: isDown, Token: kube.ScrapeToken}, a.log), nil
+	return delivery.New(delivery.Config{
+		Discovery: kube.Discovery, Agents: a.agents, Members: a.members.gossip.agents, IsDown: isDown, Token: kube.ScrapeToken, APIServerDown: plane.isDown,
+	}, a.log), nil
 }
 
 // newTargetHistory returns the history of targets, and lets the fleet use it. It returns nil if sender is nil.

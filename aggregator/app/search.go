@@ -28,7 +28,10 @@ const (
 	searchPoll = 250 * time.Millisecond
 )
 
-var errSearching = errors.New("this aggregator has just started, and no agents or too few have joined it yet; try again, or see /debug/roster")
+var (
+	errSearching = errors.New("this aggregator has just started, and no agents or too few have joined it yet; try again, or see /debug/roster")
+	errNoKeys    = errors.New("this aggregator has not read its keys from the API server since it started, so it cannot reach the agents")
+)
 
 // A search is the time after the start in which an aggregator cannot determine whether the agents are gone,
 // or have not found it yet. It is safe for concurrent use.
@@ -37,7 +40,9 @@ type search struct {
 	expected func() []string // sorted
 	// listed reports whether an empty result of expected means that there are no nodes.
 	listed func() bool
-	ended  atomic.Bool
+	// needsKeys is set if the roster starts only once the API server has delivered its keys.
+	needsKeys bool
+	ended     atomic.Bool
 
 	mu    sync.Mutex
 	began time.Time // when the roster started
@@ -59,6 +64,9 @@ func (s *search) err() error {
 	nodes := s.expected()
 	if len(nodes) == 0 && s.listed() {
 		return nil
+	}
+	if s.needsKeys && s.gossip.load() == nil {
+		return errNoKeys
 	}
 	if !s.isOver(s.count(nodes), len(nodes)) {
 		return errSearching

@@ -73,6 +73,9 @@ func (m *Monitor) Outage() *Outage {
 	return m.outage.Load()
 }
 
+// Reaches reports whether the last check has succeeded. m must not be nil.
+func (m *Monitor) Reaches() bool { return m.succeeded.Load() }
+
 // HadOutageWithin reports whether there is an outage, or one has ended within some time.
 func (m *Monitor) HadOutageWithin(d time.Duration) bool {
 	if m == nil {
@@ -168,7 +171,7 @@ func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case identity.ClientOf(r.TLS).Role != identity.Aggregator:
 		http.Error(w, "aggregators only", http.StatusForbidden)
-	case !m.succeeded.Load():
+	case !m.Reaches():
 		http.Error(w, "this aggregator does not reach the API server", http.StatusServiceUnavailable)
 	default:
 		w.WriteHeader(http.StatusNoContent)

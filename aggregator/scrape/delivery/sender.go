@@ -50,6 +50,8 @@ type Config struct {
 	IsDown func(node string) bool
 	// Token returns the token for the targets that need one. It may be nil.
 	Token func(context.Context) (targets.Token, error)
+	// APIServerDown reports whether no aggregator reaches the API server. It may be nil.
+	APIServerDown func() bool
 }
 
 // A Sender keeps the targets of all agents up to date. It is safe for concurrent use.
@@ -81,6 +83,10 @@ type agent struct {
 	err  error // of the last update
 	// cataloged is the last time at which the catalog had all metrics of its targets.
 	cataloged time.Time
+	// last is the last confirmation that the process has accepted.
+	last confirmation
+	// successor is the next process of the same pod, if that has started during an outage of the API server.
+	successor successor
 }
 
 // New returns a sender, which sends nothing until [Sender.Run].
@@ -145,6 +151,15 @@ func (s *Sender) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, maxRequests)
+	start := func(agents []*agent, send func(context.Context, *agent)) {
+		for _, a := range agents {
+			slots <- struct{}{}
+			running.Go(func() {
+				defer func() { <-slots }()
+				send(ctx, a)
+			})
+		}
+	}
 	await := s.Watch()
 	var next time.Time
 	for began := time.Now(); await(ctx, next); {
@@ -154,16 +169,11 @@ func (s *Sender) Run(ctx context.Context) {
 			s.blocked.Set(err)
 		}
 		if err != nil {
+			start(s.restartedAgents(), s.repeat)
 			continue
 		}
 		s.catalog.expire()
-		for _, a := range s.dueAgents() {
-			slots <- struct{}{}
-			running.Go(func() {
-				defer func() { <-slots }()
-				s.update(ctx, a)
-			})
-		}
+		start(s.dueAgents(), s.update)
 		next = s.nextDue()
 	}
 }
@@ -263,10 +273,9 @@ var errOutdated = errors.New("the agent has newer targets from another aggregato
 
 // send delivers an update, and adds the agent's catalogs.
 func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) error {
-	if s.cfg.Token != nil && slices.ContainsFunc(whole.List.Targets, func(t *targets.Target) bool { return t.Token }) {
-		var err error
-		whole.Token, err = s.cfg.Token(ctx) // Without one, the agent reports the targets as not scraped.
-		s.tokens.Set(err)
+	needsToken := slices.ContainsFunc(whole.List.Targets, func(t *targets.Target) bool { return t.Token })
+	if needsToken {
+		whole.Token = s.token(ctx)
 	}
 	u := *whole
 	if u.Hash == a.hash {
@@ -289,5 +298,17 @@ func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) erro
 	if reply.Outdated {
 		return errOutdated
 	}
+	u.List = nil
+	a.last = confirmation{update: u, sent: sent, needsToken: needsToken}
 	return nil
+}
+
+// token returns the token for targets. If that is empty, the agent reports those targets as not scraped.
+func (s *Sender) token(ctx context.Context) targets.Token {
+	if s.cfg.Token == nil {
+		return targets.Token{}
+	}
+	token, err := s.cfg.Token(ctx)
+	s.tokens.Set(err)
+	return token
 }

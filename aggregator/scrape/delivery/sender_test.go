@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,8 @@ type fixture struct {
 
 	mu    sync.Mutex
 	nodes map[string]*fakeAgent
+
+	apiServerDown atomic.Bool
 }
 
 type fakeAgent struct {
@@ -41,6 +44,10 @@ type fakeAgent struct {
 	updates, lists int
 	err            error
 	tooOld         bool
+	start          time.Time
+	addr           netip.Addr
+	// confirmation is the last update without a list.
+	confirmation targets.Update
 }
 
 func withSender(t *testing.T, test func(f *fixture)) {
@@ -60,7 +67,7 @@ func withSender(t *testing.T, test func(f *fixture)) {
 		f := &fixture{t: t, nodes: map[string]*fakeAgent{"node-1": {}, "node-2": {}, "old": {tooOld: true}}}
 		token := func(context.Context) (targets.Token, error) { return targets.Token{Value: "token"}, nil }
 		isDown := func(node string) bool { return node == "dead" }
-		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, IsDown: isDown, Token: token}, log)
+		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, IsDown: isDown, Token: token, APIServerDown: f.apiServerDown.Load}, log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 		var running sync.WaitGroup
 		running.Go(func() { d.Run(t.Context(), noKeys) })
@@ -74,7 +81,7 @@ func (f *fixture) members() (all []roster.Member, _ <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, a := range f.nodes {
-		m := roster.Member{Name: name}
+		m := roster.Member{Name: name, Start: a.start, Addr: a.addr}
 		if !a.tooOld {
 			m.Capabilities = roster.CanServeScraped
 		}
@@ -92,6 +99,7 @@ func (f *fixture) UpdateTargets(_ context.Context, node string, u *targets.Updat
 		return targets.Reply{}, a.err
 	}
 	if u.List == nil {
+		a.confirmation = *u
 		return targets.Reply{NeedsList: u.Hash != a.update.Hash}, nil
 	}
 	a.update = *u

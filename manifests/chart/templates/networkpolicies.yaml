@@ -142,4 +142,13 @@ spec:
     ports:
     - port: 8000
       protocol: TCP
+  # An aggregator that restarts while the API server is down relays its requests to another.
+  - from:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: rollcall
+          app.kubernetes.io/component: aggregator
+    ports:
+    - port: 8000
+      protocol: TCP
 {{- end }}

@@ -30,7 +30,7 @@ func (j *joiner) resolve(ctx context.Context, targets []string) ([]netip.AddrPor
 		host, port, err := splitTarget(target, j.cfg.Port)
 		if err == nil {
 			var addrs []netip.Addr
-			addrs, err = j.lookup(ctx, host)
+			addrs, err = j.cfg.lookup(ctx, host)
 			for _, addr := range addrs {
 				if a := netip.AddrPortFrom(addr.Unmap(), port); !own[a] && !slices.Contains(found, a) {
 					found = append(found, a)
@@ -45,14 +45,31 @@ func (j *joiner) resolve(ctx context.Context, targets []string) ([]netip.AddrPor
 	return found, errors.Join(errs...)
 }
 
-func (j *joiner) lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+// Aggregators returns the addresses in Join, which may include this member's. It needs no running roster. If some names
+// cannot be resolved, it returns the other addresses with the error.
+func (c *Config) Aggregators(ctx context.Context) ([]netip.Addr, error) {
+	var found []netip.Addr
+	var errs []error
+	for _, target := range c.Join {
+		host, _, err := splitTarget(target, c.Port)
+		if err != nil {
+			return nil, err
+		}
+		addrs, err := c.lookup(ctx, host)
+		found = append(found, addrs...)
+		errs = append(errs, err)
+	}
+	return found, errors.Join(errs...)
+}
+
+func (c *Config) lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{addr}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	if j.cfg.Resolve != nil {
-		return j.cfg.Resolve(ctx, host)
+	if c.Resolve != nil {
+		return c.Resolve(ctx, host)
 	}
 	// memberlist's own lookup would join every address that it finds, in order.
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)

@@ -45,9 +45,12 @@ const (
 //
 // A tenant has silenced a further alert. Its direct message must wait for the end of the silence, although both
 // aggregators are killed meanwhile. Alertmanager gets the alert at once.
+//
+// Finally, the API server is down for five minutes; see [drill.outage].
 func TestAlerts(t *testing.T) {
 	needAlertmanager(t)
-	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop", "cafe", healthyNamespace)
+	c := startCluster(t, cluster.Config{Nodes: 3, DefaultTokenCache: true, Images: build.Choice{Tags: []string{oldTag}}},
+		rollcall, "shop", "cafe", marketNamespace, healthyNamespace)
 	d := &drill{usage: newUsage(t, c), doomed: c.Nodes[2]}
 	direct, routed := startWebhook(t, "direct", "19001"), startWebhook(t, "Alertmanager", "19002")
 	d.hooks = []*webhook{direct, routed}
@@ -55,7 +58,7 @@ func TestAlerts(t *testing.T) {
 	d.kubectl(nil, "taint", "node", d.doomed.Name, "doomed=true:NoSchedule")
 	d.kubectl(nil, "label", "node", d.doomed.Name, "doomed=true")
 	d.helmUpgrade("--install --create-namespace --set image.registry=rollcall.test,image.tag=" + oldTag +
-		" --set alerts.prometheusRules=true --values " + d.shortenAlerts() +
+		" --set alerts.prometheusRules=true,customMetrics.enabled=true --values " + d.shortenAlerts() +
 		" --set 'alerts.alertmanagers={" + d.startAlertmanager(routed) + "}'")
 	d.enableAlerts(direct)
 
@@ -100,6 +103,7 @@ func TestAlerts(t *testing.T) {
 	d.pass(killInterval) // A duplicate would arrive in this time.
 	t.Logf("aggregators were killed %d times", d.kills)
 	d.checkMessages()
+	d.outage()
 }
 
 // A drill is a cluster whose aggregators are killed in turn while the test waits for messages.

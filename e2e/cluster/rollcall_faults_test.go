@@ -309,7 +309,7 @@ func (f *fleet) firstProblem(ctx context.Context) (string, error) {
 }
 
 // apiServerStopped stops the API server, for longer than Kubernetes believes in a silent
-// node, and with it an agent, which then cannot enrol before it is back.
+// node, and kills an agent, which must return without it.
 func (f *fleet) apiServerStopped() {
 	f.awaitAggregators()
 	n := f.c.Nodes[1]
@@ -325,9 +325,11 @@ func (f *fleet) apiServerStopped() {
 	}
 	w.report(f, "API server stopped")
 	w.failures(f, 0)
-	if w.least != 2 || len(w.missing) != 1 || len(w.missing[n.Name]) == 0 {
-		f.Errorf("missing were %v; only %s, which could not enrol, may be", w.missing, n.Name)
+	delete(w.missing, n.Name)
+	if w.least < 2 || len(w.missing) > 0 {
+		f.Errorf("missing were %v; only %s, which was killed, may be", w.missing, n.Name)
 	}
+	f.complete("the killed agent responds", stopped)
 	if first, err := f.firstProblem(f.Context()); first != apiServerDown {
 		f.Errorf("the first problem is %q, %v; want %s", first, err, apiServerDown)
 	}
@@ -335,7 +337,7 @@ func (f *fleet) apiServerStopped() {
 	if err := f.c.StartAPIServer(f.Context()); err != nil {
 		f.Fatal(err)
 	}
-	f.complete("the agent that waited has enrolled", started)
+	f.complete("all nodes respond", started)
 	f.Logf("all answer %v after the API server is back", time.Since(started).Round(time.Second))
 	f.eventually("the outage is no longer a problem", func(ctx context.Context) error {
 		first, err := f.firstProblem(ctx)

@@ -29,6 +29,9 @@ type Config struct {
 	// SelfSigned has kubelets sign their certificates themselves, as kubeadm does if it
 	// is not told otherwise.
 	SelfSigned bool
+	// DefaultTokenCache makes kubelets reject all tokens within two minutes of an outage of the API server, as they do
+	// by default. Otherwise they accept known tokens for ten minutes.
+	DefaultTokenCache bool
 	// Issuer, if not empty, is the URL of an OpenID Connect provider with a certificate of the
 	// cluster's CA. The API server accepts ID tokens that it issues, by ES256, for the client
 	// "kubernetes".

@@ -23,6 +23,7 @@ func (n *Node) writeConfig() error {
 		"Name": n.Name, "Dir": n.nodeDir(), "Cgroup": n.cgroup, "PodSubnet": podSubnet(n.index).String(),
 		"PodNetwork": podNetwork, "ServiceNetwork": serviceNetwork, "DNS": dnsService, "Domain": dnsDomain,
 		"Snapshotter": snapshotter, "PauseImage": build.PauseImage, "SelfSigned": n.cluster.cfg.SelfSigned,
+		"DefaultTokenCache": n.cluster.cfg.DefaultTokenCache,
 	}
 	for _, f := range []string{"containerd.toml", "kubelet.yaml", "kube-proxy.yaml", "cni/10-pods.conflist", "resolv.conf"} {
 		if err := render(filepath.Join(n.dir, f), "config/"+f, values); err != nil {

@@ -3,11 +3,10 @@ kind: KubeletConfiguration
 containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 authentication:
   anonymous: {enabled: false}
-  # How long a token is believed that the API server said was good: longer than
-  # tests take the API server away. The default is 2m.
-  webhook: {enabled: true, cacheTTL: 10m}
+  # A cache of 10m outlasts the tests' outages of the API server. 0s selects the default.
+  webhook: {enabled: true, cacheTTL: {{if .DefaultTokenCache}}0s{{else}}10m{{end}} }
   x509: {clientCAFile: "{{.Dir}}/ca.crt"}
-authorization: {mode: Webhook, webhook: {cacheAuthorizedTTL: 10m}}
+authorization: {mode: Webhook, webhook: {cacheAuthorizedTTL: {{if .DefaultTokenCache}}0s{{else}}10m{{end}} }}
 {{- if not .SelfSigned}}
 tlsCertFile: "{{.Dir}}/{{.Name}}-serving.crt"
 tlsPrivateKeyFile: "{{.Dir}}/{{.Name}}-serving.key"

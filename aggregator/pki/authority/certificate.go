@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,6 +26,16 @@ func (k *Keeper) Issue(peer identity.Peer, key crypto.PublicKey, life time.Durat
 		return nil, err
 	}
 	return issue(authorities, peer, key, life, time.Now())
+}
+
+// ServingCertificate returns this aggregator's certificate for clients that are not members. Its chain verifies against
+// both the yearly CA and the anchor. It fails if there is no certificate yet.
+func (k *Keeper) ServingCertificate() (tls.Certificate, error) {
+	cert := k.serving.Load()
+	if cert == nil {
+		return tls.Certificate{}, errors.New("this aggregator has no certificate yet")
+	}
+	return *cert, nil
 }
 
 // issue signs a certificate that expires no later than its CA.
@@ -56,8 +67,9 @@ func (k *Keeper) checkClock() error {
 // certify issues this aggregator's own certificate. It does so at the start, after two
 // thirds of the certificate's lifetime, when the CAs change, and when the clock was set
 // back.
-func (k *Keeper) certify(authorities []*identity.Authority, now time.Time) error {
-	trusted := bundle(authorities)
+func (k *Keeper) certify(all cas, now time.Time) error {
+	authorities := all.authorities
+	trusted := bundle(authorities) + bundle(all.anchors)
 	if k.own != nil && trusted == k.trusted && now.Before(k.renew) && now.After(k.own.NotBefore) {
 		return nil
 	}
@@ -75,7 +87,13 @@ func (k *Keeper) certify(authorities []*identity.Authority, now time.Time) error
 	for _, a := range authorities {
 		roots.AddCert(a.Cert)
 	}
-	if err := k.id.Install(tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key, Leaf: cert}, roots); err != nil {
+	own := tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key, Leaf: cert}
+	serving, err := all.withIntermediate(own, now)
+	if err != nil {
+		return err
+	}
+	k.serving.Store(&serving) // before Install, which lets the authenticated port start
+	if err := k.id.Install(own, roots); err != nil {
 		return err
 	}
 	now = now.Round(0) // a monotonic clock stands still while a machine sleeps

@@ -8,6 +8,10 @@
 //   - ConfigMap rollcall-trust: the CA certificates, which agents mount;
 //   - Secret rollcall-gossip: the gossip keys, which agents mount.
 //
+// Members trust a CA that is replaced every year. Clients that keep a copy, such as Grafana, trust an anchor that lasts ten
+// years. The anchor cross-signs the yearly CA, so one chain serves both. The anchor has its own keys in the Secret and
+// the ConfigMap, which earlier releases neither read nor remove.
+//
 // A [Registration] also copies the CA certificates to each APIService of metrics.k8s.io and
 // custom.metrics.k8s.io that points to the aggregators. A [Rotation] replaces the gossip key.
 //

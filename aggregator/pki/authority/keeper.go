@@ -2,6 +2,7 @@ package authority
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -37,22 +38,29 @@ type Keeper struct {
 	id  *identity.Source
 	log *slog.Logger
 
-	known  atomic.Pointer[known]
-	public atomic.Pointer[public]
-	ready  chan struct{}
-	err    atomic.Pointer[error]
-	logged time.Time
+	known   atomic.Pointer[known]
+	serving atomic.Pointer[tls.Certificate]
+	public  atomic.Pointer[public]
+	ready   chan struct{}
+	err     atomic.Pointer[error]
+	logged  time.Time
 
 	own     *x509.Certificate // nil: none yet
-	trusted string            // the CAs that were installed in id with it, PEM
+	trusted string            // the CAs and anchors at the time of its issue, PEM
 	renew   time.Time         // when to install another one
 }
 
 // known is an immutable snapshot of the last successful reads. A field that cannot be read
 // keeps its previous value.
 type known struct {
-	authorities []*identity.Authority // published; none: not read yet
-	gossip      []identity.GossipKey  // none: not read yet
+	cas                         // published
+	gossip []identity.GossipKey // none: not read yet
+}
+
+// cas is the content of the Secret [AuthoritySecret]. Each list has the oldest first, and is empty until it has been read.
+type cas struct {
+	authorities []*identity.Authority // the yearly CAs of members
+	anchors     []*identity.Authority
 }
 
 // public is the CA bundle that was published last.
@@ -177,14 +185,14 @@ func (k *Keeper) GossipKeys() ([][]byte, error) {
 // one of them does not stop the others.
 func (k *Keeper) reconcile(ctx context.Context, now time.Time) error {
 	next := *k.known.Load()
-	authorities, err := k.authorities(ctx, now)
+	stored, anchorErr, err := k.readCAs(ctx, now)
 	if err != nil {
 		err = fmt.Errorf("reconcile Secret %s: %w", AuthoritySecret, err)
-	} else if err = k.publish(ctx, bundle(authorities)); err != nil {
+	} else if err = k.publish(ctx, stored); err != nil {
 		err = fmt.Errorf("reconcile ConfigMap %s: %w", TrustConfigMap, err)
 	} else { // a CA signs nothing before it is published
-		next.authorities = authorities
-		k.published(bundle(authorities))
+		next.cas = stored
+		k.published(bundle(stored.authorities))
 	}
 	gossip, gossipErr := k.gossip(ctx, now)
 	if gossipErr != nil {
@@ -195,7 +203,7 @@ func (k *Keeper) reconcile(ctx context.Context, now time.Time) error {
 	k.known.Store(&next)
 	certErr := k.checkClock()
 	if certErr == nil && len(next.authorities) > 0 {
-		certErr = k.certify(next.authorities, now)
+		certErr = k.certify(next.cas, now)
 	}
 	if k.own != nil && len(next.gossip) > 0 {
 		select {
@@ -204,37 +212,44 @@ func (k *Keeper) reconcile(ctx context.Context, now time.Time) error {
 			close(k.ready)
 		}
 	}
-	return errors.Join(err, gossipErr, certErr)
+	return errors.Join(err, anchorErr, gossipErr, certErr)
 }
 
-// authorities reads the CAs, and renews them when that is due.
-func (k *Keeper) authorities(ctx context.Context, now time.Time) ([]*identity.Authority, error) {
-	var found []*identity.Authority
-	err := update(ctx, k.cfg.Secrets, AuthoritySecret, authoritiesKey, func(content []byte) ([]byte, error) {
-		var err error
-		if found, err = identity.ParseAuthorities(content); err != nil {
-			return nil, fmt.Errorf("key %s: %w; remove the key: an aggregator that still has the CAs restores them; otherwise a new CA is created and all agents enrol again", authoritiesKey, err)
+// readCAs reads the CAs and the anchors, and renews them when that is due. Invalid anchors must not stop the renewal of
+// the members' CAs, so their error is separate. The result then has the last known anchors.
+func (k *Keeper) readCAs(ctx context.Context, now time.Time) (stored cas, anchorErr, err error) {
+	last := k.known.Load().cas
+	err = updateData(ctx, k.cfg.Secrets, AuthoritySecret, func(data map[string][]byte) error {
+		found, err := identity.ParseAuthorities(data[authoritiesKey])
+		if err != nil {
+			return fmt.Errorf("key %s: %w; remove the key: an aggregator that still has the CAs restores them; otherwise a new CA is created and all agents enrol again", authoritiesKey, err)
 		}
 		if err := k.checkClock(); err != nil {
-			return nil, err
+			return err
 		}
 		before := found
 		if len(found) == 0 {
 			// The Secret may have been emptied. Restore it, because a new CA would cut off
 			// every agent.
-			before = k.known.Load().authorities
+			before = last.authorities
+		}
+		if len(before) == 0 {
+			delete(data, anchorsKey) // The CA is being replaced, perhaps because this Secret was stolen.
 		}
 		next, changed, err := renewAuthorities(before, "rollcall", now)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if !changed && len(found) > 0 {
-			return content, nil
+		if changed || len(found) == 0 {
+			if data[authoritiesKey], err = identity.EncodeAuthorities(next); err != nil {
+				return err
+			}
 		}
-		found = next
-		return identity.EncodeAuthorities(next)
+		stored.authorities = next
+		stored.anchors, anchorErr = updateAnchors(data, last.anchorsFor(before), now)
+		return nil
 	}, k.log)
-	return found, err
+	return stored, anchorErr, err
 }
 
 // gossip reads the gossip keys, and creates the first one if there is none.

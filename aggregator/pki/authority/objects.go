@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -12,12 +13,14 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-// The names of the objects, and of the data key in each.
+// The names of the objects, and of their data keys.
 const (
 	AuthoritySecret = "rollcall-authority"
 	authoritiesKey  = "authorities.pem"
+	anchorsKey      = "anchors.v1.pem" // encoded like authoritiesKey; another format needs another key
 	TrustConfigMap  = "rollcall-trust"
-	bundleKey       = "ca.crt"
+	bundleKey       = "ca.crt"     // members trust all of it, so it must never contain an anchor
+	anchorBundleKey = "anchor.crt" // for clients that keep a copy
 	GossipSecret    = "rollcall-gossip"
 	gossipKey       = "gossip.keys"
 )
@@ -39,6 +42,14 @@ type ConfigMaps interface {
 // update replaces the value of one key of a Secret with the result of change, which receives
 // the current value. It retries on a conflict.
 func update(ctx context.Context, secrets Secrets, name, key string, change func(content []byte) ([]byte, error), log *slog.Logger) error {
+	return updateData(ctx, secrets, name, func(data map[string][]byte) (err error) {
+		data[key], err = change(data[key])
+		return err
+	}, log)
+}
+
+// updateData lets change modify a copy of a Secret's data, and stores all changes in one request. It retries on a conflict.
+func updateData(ctx context.Context, secrets Secrets, name string, change func(data map[string][]byte) error, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
@@ -46,17 +57,18 @@ func update(ctx context.Context, secrets Secrets, name, key string, change func(
 		if err != nil {
 			return withManifestHint(err)
 		}
-		next, err := change(s.Data[key])
-		if err != nil || bytes.Equal(next, s.Data[key]) {
+		next := s.DeepCopy()
+		if next.Data == nil {
+			next.Data = map[string][]byte{}
+		}
+		if err := change(next.Data); err != nil {
 			return err
 		}
-		s = s.DeepCopy()
-		if s.Data == nil {
-			s.Data = map[string][]byte{}
+		if maps.EqualFunc(next.Data, s.Data, bytes.Equal) {
+			return nil
 		}
-		s.Data[key] = next
-		if _, err = secrets.Update(ctx, s, meta.UpdateOptions{}); err == nil {
-			log.Info("secret changed", "secret", name, "key", key)
+		if _, err = secrets.Update(ctx, next, meta.UpdateOptions{}); err == nil {
+			log.Info("secret changed", "secret", name)
 		}
 		return err
 	})
@@ -64,7 +76,12 @@ func update(ctx context.Context, secrets Secrets, name, key string, change func(
 
 // publish writes the CA certificates to the ConfigMap that agents mount. It retries on a
 // conflict.
-func (k *Keeper) publish(ctx context.Context, bundle string) error {
+func (k *Keeper) publish(ctx context.Context, all cas) error {
+	want := map[string]string{bundleKey: bundle(all.authorities)}
+	if len(all.anchors) > 0 {
+		// With the yearly CAs, a copy also verifies aggregators of 9bb9f453, which send no intermediate certificate.
+		want[anchorBundleKey] = bundle(all.anchors) + want[bundleKey]
+	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
@@ -72,15 +89,15 @@ func (k *Keeper) publish(ctx context.Context, bundle string) error {
 		if err != nil {
 			return withManifestHint(err)
 		}
-		if c.Data[bundleKey] == bundle {
+		next := c.DeepCopy()
+		if next.Data == nil {
+			next.Data = map[string]string{}
+		}
+		maps.Copy(next.Data, want)
+		if maps.Equal(next.Data, c.Data) {
 			return nil
 		}
-		c = c.DeepCopy()
-		if c.Data == nil {
-			c.Data = map[string]string{}
-		}
-		c.Data[bundleKey] = bundle
-		if _, err = k.cfg.ConfigMaps.Update(ctx, c, meta.UpdateOptions{}); err == nil {
+		if _, err = k.cfg.ConfigMaps.Update(ctx, next, meta.UpdateOptions{}); err == nil {
 			k.log.Info("CAs published", "configmap", TrustConfigMap)
 		}
 		return err

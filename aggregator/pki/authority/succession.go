@@ -51,12 +51,17 @@ func renewAuthorities(authorities []*identity.Authority, name string, now time.T
 func signer(authorities []*identity.Authority, now time.Time) *identity.Authority {
 	var chosen *identity.Authority
 	for _, a := range authorities {
-		made := a.Cert.NotBefore.Add(identity.Backdated)
-		if a.Signs() && !now.Before(a.Cert.NotBefore) && (chosen == nil || now.Sub(made) >= adopt) {
+		canSign := a.Signs() && !now.Before(a.Cert.NotBefore)
+		if canSign && (chosen == nil || !now.Before(adoption(a))) {
 			chosen = a
 		}
 	}
 	return chosen
+}
+
+// adoption returns when a successor starts to sign.
+func adoption(successor *identity.Authority) time.Time {
+	return successor.Cert.NotBefore.Add(identity.Backdated + adopt)
 }
 
 // bundle returns the CA certificates as PEM.

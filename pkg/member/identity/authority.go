@@ -35,13 +35,32 @@ type Authority struct {
 // NewAuthority creates a CA with an ECDSA P-256 key and the given validity period. It
 // cannot sign intermediate CAs.
 func NewAuthority(name string, from, to time.Time) (*Authority, error) {
+	return selfSigned(caTemplate(name, from, to))
+}
+
+// NewAnchor creates a CA for clients that are not members. It signs other CAs with [Authority.CrossSign]. A chain
+// that ends in it is valid only for servers.
+func NewAnchor(name string, from, to time.Time) (*Authority, error) {
+	c := caTemplate(name, from, to)
+	c.MaxPathLen = 1
+	c.MaxPathLenZero = false
+	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	return selfSigned(c)
+}
+
+// caTemplate returns the fields of a CA that cannot sign intermediate CAs.
+func caTemplate(name string, from, to time.Time) *x509.Certificate {
+	c := template(name, from, to)
+	c.IsCA, c.BasicConstraintsValid, c.MaxPathLenZero = true, true, true
+	c.KeyUsage = x509.KeyUsageCertSign
+	return c
+}
+
+func selfSigned(c *x509.Certificate) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("create CA: %w", err)
 	}
-	c := template(name, from, to)
-	c.IsCA, c.BasicConstraintsValid, c.MaxPathLenZero = true, true, true
-	c.KeyUsage = x509.KeyUsageCertSign
 	cert, err := create(c, c, key.Public(), key)
 	if err != nil {
 		return nil, fmt.Errorf("create CA: %w", err)
@@ -72,6 +91,23 @@ func (a *Authority) Issue(peer Peer, key crypto.PublicKey, from, to time.Time, c
 	cert, err := create(c, a.Cert, key, a.key)
 	if err != nil {
 		return nil, fmt.Errorf("issue %v: %w", peer, err)
+	}
+	return cert, nil
+}
+
+// CrossSign returns an intermediate certificate with the name and the public key of ca. A server that sends it after
+// a certificate from ca is accepted by clients that trust either ca or a. The receiver must be from [NewAnchor].
+func (a *Authority) CrossSign(ca *x509.Certificate, from, to time.Time) (*x509.Certificate, error) {
+	if a.key == nil {
+		return nil, errors.New("cross-sign CA: the anchor has no key")
+	}
+	c := caTemplate(ca.Subject.CommonName, from, to)
+	c.RawSubject = ca.RawSubject
+	c.SubjectKeyId = ca.SubjectKeyId
+	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	cert, err := create(c, a.Cert, ca.PublicKey, a.key)
+	if err != nil {
+		return nil, fmt.Errorf("cross-sign CA: %w", err)
 	}
 	return cert, nil
 }

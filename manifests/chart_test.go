@@ -121,12 +121,16 @@ var switches = map[string]string{
 
 	"alerts-prometheus-rules": "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules, prometheusRules: true}",
 	"custom-metrics":          "customMetrics: {enabled: true, apiService: {takeOver: true}}",
+	"own-certificate":         "metricsApi: {enabled: true, apiService: {create: false}, tlsSecret: rollcall-serving-certificate}",
 }
 
 // withPrerequisites returns a component, after those that must be listed before it.
 func withPrerequisites(component string) string {
-	if component == "custom-metrics" {
+	switch component {
+	case "custom-metrics":
 		return "metrics-api-standby scrape " + component
+	case "own-certificate":
+		return "metrics-api-standby " + component
 	}
 	return component
 }
@@ -223,7 +227,7 @@ aggregator:
   podLabels: {e: f}
   serviceAccount: {annotations: {g: h}}
   service: {annotations: {i: j}}
-metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
+metricsApi: {enabled: true, port: 10443, tlsSecret: my-serving-certificate, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
 customMetrics: {enabled: true, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
 httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}

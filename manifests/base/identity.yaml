@@ -23,6 +23,7 @@ metadata:
 type: Opaque
 ---
 # ca.crt: the CA's certificates, with which agents verify aggregators.
+# anchor.crt: the ten-year trust anchor, for clients of port 8443 that keep a copy.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -278,6 +278,9 @@ metricsApi: &metricsApi
   enabled: false
   # The port to which the API server connects. Open it in the firewall between control plane and pods.
   port: 8443
+  # A Secret of the type kubernetes.io/tls with your own certificate for that port. The name
+  # rollcall-metrics-api.NAMESPACE.svc keeps Rollcall's certificate. See docs/certificates.md.
+  tlsSecret: ""
   apiService:
     # Register the APIService. With false, aggregators serve the API, but the API server keeps using
     # metrics-server.

@@ -27,8 +27,8 @@ func (s *Server) listen(ctx context.Context, api *server.GenericAPIServer, cas *
 	defer api.Destroy()
 	api.RunPostStartHooks(ctx) // /readyz waits for them.
 	protocols := []string{"h2", "http/1.1"}
-	forClient := func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		cert, err := s.cfg.Identity.Certificate()
+	forClient := func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		cert, err := s.cfg.Certificate(hello.ServerName)
 		// The authenticators verify a client's certificate. The CAs only let the client choose one.
 		return &tls.Config{
 			MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{cert},

@@ -3,6 +3,7 @@ package secure
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -22,7 +23,6 @@ import (
 	"sigs.k8s.io/custom-metrics-apiserver/pkg/provider"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
-	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -45,8 +45,10 @@ type Config struct {
 	Name string
 	// Listener is closed by Run.
 	Listener net.Listener
-	// Identity holds the serving certificate.
-	Identity *identity.Source
+	// Ready is closed once Certificate can succeed.
+	Ready <-chan struct{}
+	// Certificate returns the certificate for the name that a client requests, which may be empty.
+	Certificate func(serverName string) (tls.Certificate, error)
 	// Client reads the cluster's client CAs, and sends token and access reviews.
 	Client kubernetes.Interface
 	// Watches counts the requests of the watch of those CAs.
@@ -94,7 +96,7 @@ func (s *Server) Err() error { return *s.err.Load() }
 func (s *Server) Run(ctx context.Context) error {
 	defer s.cfg.Listener.Close() // also if serving never started
 	select {
-	case <-s.cfg.Identity.Ready():
+	case <-s.cfg.Ready:
 	case <-ctx.Done():
 		return nil
 	}

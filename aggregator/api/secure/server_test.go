@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"math/big"
@@ -229,7 +230,15 @@ func newServed(t testing.TB, c *cluster, audit *Audit, h *History) *served {
 	}
 	api := metricsapi.API{Storage: map[string]registry.Storage{"pods": noPods{}}, Version: "dev"}
 	watches := watcher.NewMetrics(prometheus.NewRegistry())
-	s.Server = New(Config{Listener: listener, Identity: s.identity, Client: c.client, Watches: watches, Audit: audit, History: h, API: api}, log)
+	certificate := func(serverName string) (tls.Certificate, error) {
+		if serverName != serviceName {
+			return tls.Certificate{}, fmt.Errorf("no certificate for %q", serverName)
+		}
+		return s.identity.Certificate()
+	}
+	s.Server = New(Config{
+		Listener: listener, Ready: s.identity.Ready(), Certificate: certificate, Client: c.client, Watches: watches, Audit: audit, History: h, API: api,
+	}, log)
 	return s
 }
 

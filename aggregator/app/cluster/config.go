@@ -36,8 +36,8 @@ type Config struct {
 	customWindow  time.Duration
 
 	// The settings of the authenticated port.
-	listen, service, auditPolicy       string
-	roleBindings, onlyAtLists, aliases bool
+	listen, service, auditPolicy, certDir string
+	roleBindings, onlyAtLists, aliases    bool
 
 	// scrapeAccount is the service account whose token trusted targets get.
 	scrapeAccount string
@@ -56,6 +56,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io; it should hold four scrapes")
 	fs.StringVar(&c.listen, "resource-listen", ":8443", "address of the authenticated port (TLS), which also serves metrics.k8s.io")
 	fs.StringVar(&c.service, "resource-service", "rollcall-metrics-api", "name of the Service in front of --resource-listen")
+	fs.StringVar(&c.certDir, "resource-cert-dir", "", "directory with tls.crt and tls.key, which --resource-listen serves for every name but SERVICE.NAMESPACE.svc; reloaded when they change")
 	fs.StringVar(&c.auditPolicy, "audit-policy-file", "", "audit policy (audit.k8s.io/v1) for the authenticated port; events go to stdout; off if empty")
 	fs.BoolVar(&c.roleBindings, "history-by-rolebindings", true, "in a large cluster, review a caller's access only in namespaces where a RoleBinding names the caller; turn off if a webhook grants access by namespace")
 	fs.BoolVar(&c.onlyAtLists, "history-only-at-lists", false, "refuse ?history= at the discovery path of metrics.k8s.io, which the API server does not authorize or audit as a resource")
@@ -73,7 +74,14 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 func (c *Config) Validate(a *app.Config) error {
 	a.StatesOff = !c.recordStates
 	c.resourceMetrics = c.resourceMetrics || c.customMetrics
-	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.agentless.validate())
+	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.validateCertDir(), c.agentless.validate())
+}
+
+func (c *Config) validateCertDir() error {
+	if c.certDir != "" && !c.servesPort() {
+		return errors.New("--resource-cert-dir needs --authenticated-api or --resource-metrics")
+	}
+	return nil
 }
 
 func (c *Config) validateCustom(a *app.Config) error {
@@ -131,6 +139,9 @@ func (c *Config) requireNamespace(by string) error {
 }
 
 func (c *Config) servesPort() bool { return c.authenticate || c.resourceMetrics }
+
+// serviceName returns the name that the API server verifies at the authenticated port.
+func (c *Config) serviceName() string { return c.service + "." + c.namespace + ".svc" }
 
 func (c *Config) watchesPods() bool { return c.watchPods || c.resourceMetrics }
 

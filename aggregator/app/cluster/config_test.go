@@ -29,6 +29,7 @@ func TestFlagsOfAuthority(t *testing.T) {
 		"--own-namespace rollcall --agentless --agentless-retention 1s":             "--agentless-retention",
 		"--own-namespace rollcall --agentless --kubelet-client-key k":               "must be given together",
 		"--own-namespace rollcall --agentless --kubelet-preferred-address-types IP": "must list some of",
+		"--own-namespace rollcall --resource-cert-dir d":                            "--resource-cert-dir needs",
 		"--authority=false": "--authority",
 		"--authority=false --tls-cert-file c --tls-key-file k --tls-ca-file a": "--expected-nodes=kubernetes needs --own-namespace",
 	} {

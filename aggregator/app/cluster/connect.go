@@ -64,7 +64,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	if c.authority {
 		var names []string
 		if c.servesPort() {
-			names = []string{c.service + "." + c.namespace + ".svc"} // the name that the API server verifies
+			names = []string{c.serviceName()}
 		}
 		secrets := kube.CoreV1().Secrets(c.namespace)
 		configMaps := kube.CoreV1().ConfigMaps(c.namespace)

@@ -26,7 +26,8 @@ const namespacesTimeout = time.Second
 // addAuthenticatedPort adds the server of --resource-listen to s, with the APIs of Kubernetes that are on.
 func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s *app.Services) (err error) {
 	flags, env := c.flags, c.env
-	cfg := secure.Config{Name: "authenticated API", Identity: env.Identity, Client: c.kube, Watches: c.watches}
+	certs := c.newCertificates(s)
+	cfg := secure.Config{Name: "authenticated API", Ready: env.Identity.Ready(), Certificate: certs.forName, Client: c.kube, Watches: c.watches}
 	if flags.auditPolicy != "" {
 		if cfg.Audit, err = secure.LoadAudit(flags.auditPolicy, os.Stdout); err != nil {
 			return fmt.Errorf("--audit-policy-file: %w", err)
@@ -76,7 +77,9 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 	})
 	b.Ready.Add(cfg.Name, server.Err)
 	s.Pages = append(s.Pages, obs.Page{Name: "resource", Title: "How " + cfg.Name + " is served", Data: func() any {
-		return c.portStatus(cfg.Name, server, registration)
+		status := c.portStatus(cfg.Name, server, registration)
+		status.Problems = append(status.Problems, certs.problems()...)
+		return status
 	}})
 	return nil
 }

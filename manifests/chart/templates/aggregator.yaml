@@ -8,7 +8,8 @@
 {{- $scrape := .Values.scrape }}
 {{- $alerts := .Values.alerts }}
 {{- $alertmanagerHeaders := and $alerts.alertmanagers $alerts.alertmanagerHeadersSecret }}
-{{- $volumes := or $kubeletCA $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
+{{- $tlsSecret := and (include "rollcall.authenticatedPort" .) .Values.metricsApi.tlsSecret }}
+{{- $volumes := or $kubeletCA $tlsSecret $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -113,6 +114,9 @@ spec:
         {{- if ne (int .Values.metricsApi.port) 8443 }}
         - --resource-listen=:{{ .Values.metricsApi.port }}
         {{- end }}
+        {{- end }}
+        {{- if $tlsSecret }}
+        - --resource-cert-dir=/etc/rollcall/tls
         {{- end }}
         {{- if .Values.agentless.enabled }}
         - --agentless
@@ -281,6 +285,11 @@ spec:
           mountPath: /var/run/kubelet-ca
           readOnly: true
         {{- end }}
+        {{- if $tlsSecret }}
+        - name: tls
+          mountPath: /etc/rollcall/tls
+          readOnly: true
+        {{- end }}
         {{- if $alerts.secret }}
         - name: notify
           mountPath: /etc/rollcall/notify
@@ -314,6 +323,12 @@ spec:
           items:
           - key: ca.crt
             path: ca.crt
+      {{- end }}
+      {{- with $tlsSecret }}
+      - name: tls
+        secret:
+          secretName: {{ quote . }}
+          optional: true
       {{- end }}
       {{- with $alerts.secret }}
       - name: notify

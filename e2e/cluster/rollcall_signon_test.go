@@ -44,9 +44,9 @@ func (u *usage) signOn() {
 	const section = "Single sign-on"
 	u.kubectl(nil, "create", "rolebinding", "shop-team", "--namespace", usageNamespace, "--clusterrole=view", "--group=shop-team")
 	hosts := "127.0.0.1 localhost\n" + u.stayingAggregator().Status.PodIP + " rollcall-metrics-api.rollcall.svc\n"
-	ours := u.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)
+	ours := u.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.anchor\.crt}`)
 	for name, text := range map[string]string{
-		"hosts": hosts, "ca.crt": ours + "\n" + u.pki("ca.crt"), "client-secret": "secret", "cookie-secret": "0123456789abcdef",
+		"hosts": hosts, "anchor.crt": ours + "\n" + u.pki("ca.crt"), "client-secret": "secret", "cookie-secret": "0123456789abcdef",
 	} {
 		if err := os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600); err != nil {
 			u.Fatal(err)

@@ -108,7 +108,7 @@ func (w *witness) events() {
 // tenantClient returns a client for the port 8443 of an aggregator.
 func (e *env) tenantClient() *http.Client {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(e.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)))
+	roots.AppendCertsFromPEM([]byte(e.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.anchor\.crt}`)))
 	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{
 		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: serviceOfRollcall + "." + rollcall + ".svc"},
 		DisableKeepAlives: true,

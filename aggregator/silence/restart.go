@@ -46,11 +46,18 @@ func (x *Index) StillCovers(earlier Silence, alertLabels, annotations labels.Lab
 }
 
 func (x *Index) isUnknown(object state.Ref) bool {
+	if object.Kind.IsOfOperator() { // It has neither owners nor a node.
+		return false
+	}
 	return x.objects.Latest(object.Kind, object.Namespace, object.Name) == nil
 }
 
-// isListed reports whether an object exists, and the Index has its silences.
+// isListed reports whether an object exists, and the Index has its silences. An object whose kind is not recorded
+// is assumed to exist.
 func (x *Index) isListed(object state.Ref) bool {
+	if object.Kind.IsOfOperator() {
+		return !x.awaited[object.Kind]
+	}
 	_, _, exists := x.objects.Current(object.Kind, object.Namespace, object.Name)
 	return exists && !x.awaited[object.Kind]
 }

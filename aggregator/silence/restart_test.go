@@ -41,3 +41,36 @@ func TestStillCovers(t *testing.T) {
 		})
 	}
 }
+
+func TestSilenceOnAMonitor(t *testing.T) {
+	object := state.Ref{Kind: state.KindServiceMonitor, Namespace: "shop", Name: "web"}
+	alertOf := func(namespace, kind string) labels.Labels {
+		return labels.FromStrings("namespace", namespace, "kind", kind, "name", "web")
+	}
+	own := alertOf("shop", "ServiceMonitor")
+	none := labels.EmptyLabels()
+	s := Silence{ID: "a", Object: object}
+	x := NewIndex(recorded{})
+	x.Await(object.Kind)
+	if !x.StillCovers(s, own, none) {
+		t.Error("the silence ends before the first list")
+	}
+
+	x.Replace(object.Kind, []Silence{s})
+	if x.Find(own, none) == nil || Subject(own) != object {
+		t.Errorf("the alert is not silenced, or is about %v", Subject(own))
+	}
+	for _, other := range []labels.Labels{alertOf("blog", "ServiceMonitor"), alertOf("shop", "PodMonitor")} {
+		if x.Find(other, none) != nil {
+			t.Errorf("%v is silenced", other)
+		}
+	}
+	if got := Subject(alertOf("shop", "HelmRelease")); got.Name != "" {
+		t.Errorf("an alert about another kind has the subject %v", got)
+	}
+
+	x.Set(object, nil)
+	if x.StillCovers(s, own, none) {
+		t.Error("the silence outlasts its annotation")
+	}
+}

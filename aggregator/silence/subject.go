@@ -42,5 +42,11 @@ func named(l labels.Labels) (all []state.Ref) {
 			all = append(all, state.Ref{Kind: label.kind, Namespace: namespace, Name: name})
 		}
 	}
+	// kube-state-metrics has no labels for the objects of the Prometheus operator.
+	object := state.Ref{Kind: state.Kind(l.Get("kind")), Namespace: namespace, Name: l.Get("name")}
+	isComplete := object.Namespace != "" && object.Name != ""
+	if isComplete && object.Kind.IsOfOperator() {
+		all = append(all, object)
+	}
 	return all
 }

@@ -40,6 +40,20 @@ func Kinds() []Kind {
 // KindStaticPod is the kind of the workload that static pods from one manifest form.
 const KindStaticPod Kind = "StaticPod"
 
+// The kinds of the Prometheus operator that Rollcall reads. They are not recorded, but can have alerts and silences.
+const (
+	KindServiceMonitor Kind = "ServiceMonitor"
+	KindPodMonitor     Kind = "PodMonitor"
+	KindProbe          Kind = "Probe"
+	KindScrapeConfig   Kind = "ScrapeConfig"
+	KindPrometheusRule Kind = "PrometheusRule"
+)
+
+// IsOfOperator reports whether the kind is that of a monitor or a PrometheusRule.
+func (k Kind) IsOfOperator() bool {
+	return slices.Contains([]Kind{KindServiceMonitor, KindPodMonitor, KindProbe, KindScrapeConfig, KindPrometheusRule}, k)
+}
+
 // A Ref identifies an object.
 type Ref struct {
 	Kind      Kind   `json:"kind"`

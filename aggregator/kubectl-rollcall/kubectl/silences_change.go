@@ -42,6 +42,9 @@ const confirmAttempts, confirmEvery = 25, 200 * time.Millisecond
 
 var errNoEffect = errors.New("the silence would have no effect")
 
+// operatorGroup is the API group of the Prometheus operator.
+const operatorGroup = "monitoring.coreos.com"
+
 // silenceable has the resource of each kind that can have silences.
 var silenceable = map[state.Kind]schema.GroupVersionResource{
 	state.KindPod:         {Version: "v1", Resource: "pods"},
@@ -57,6 +60,12 @@ var silenceable = map[state.Kind]schema.GroupVersionResource{
 	state.KindCronJob:     {Group: "batch", Version: "v1", Resource: "cronjobs"},
 	state.KindAutoscaler:  {Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"},
 	state.KindBudget:      {Group: "policy", Version: "v1", Resource: "poddisruptionbudgets"},
+
+	state.KindServiceMonitor: {Group: operatorGroup, Version: "v1", Resource: "servicemonitors"},
+	state.KindPodMonitor:     {Group: operatorGroup, Version: "v1", Resource: "podmonitors"},
+	state.KindProbe:          {Group: operatorGroup, Version: "v1", Resource: "probes"},
+	state.KindScrapeConfig:   {Group: operatorGroup, Version: "v1alpha1", Resource: "scrapeconfigs"},
+	state.KindPrometheusRule: {Group: operatorGroup, Version: "v1", Resource: "prometheusrules"},
 }
 
 // newSilenceSet returns the command that sets a silence. all is the value of --all-namespaces.
@@ -114,7 +123,10 @@ func (o *options) silenceableObject(text string) (state.Ref, error) {
 	if err != nil {
 		return state.Ref{}, err
 	}
-	short := map[state.Kind]state.Kind{"pv": state.KindVolume, "quota": state.KindQuota, "pdb": state.KindBudget}
+	short := map[state.Kind]state.Kind{
+		"pv": state.KindVolume, "quota": state.KindQuota, "pdb": state.KindBudget, "promrule": state.KindPrometheusRule,
+		"smon": state.KindServiceMonitor, "pmon": state.KindPodMonitor, "prb": state.KindProbe, "scfg": state.KindScrapeConfig,
+	}
 	for kind, r := range silenceable {
 		isKind := strings.EqualFold(string(named.Kind), string(kind)) || string(named.Kind) == r.Resource || short[named.Kind] == kind
 		if !isKind {
@@ -126,7 +138,7 @@ func (o *options) silenceableObject(text string) (state.Ref, error) {
 		}
 		return object, err
 	}
-	return state.Ref{}, fmt.Errorf("a %s cannot have a silence; name a pod, workload, claim, node or namespace as KIND/NAME, and set its namespace with -n", named.Kind)
+	return state.Ref{}, fmt.Errorf("a %s cannot have a silence; name a pod, workload, claim, monitor, PrometheusRule, node or namespace as KIND/NAME, and set its namespace with -n", named.Kind)
 }
 
 func (o *options) setSilence(ctx context.Context, s *silence.Silence) error {
@@ -213,7 +225,18 @@ func awaitSilence(ctx context.Context, c *client.Client, s *silence.Silence) (al
 			return list, ctx.Err()
 		}
 	}
-	return alerts.Silences{}, fmt.Errorf("it may not watch this %s; see its flags --record-states and --namespaces", s.Object.Kind)
+	return alerts.Silences{}, fmt.Errorf("it may not watch this %s; see its flags %s and --namespaces", s.Object.Kind, watchFlag(s.Object.Kind))
+}
+
+// watchFlag returns the aggregator's flag that turns on the watch of a kind.
+func watchFlag(kind state.Kind) string {
+	switch {
+	case kind == state.KindPrometheusRule:
+		return "--alert-prometheus-rules"
+	case kind.IsOfOperator():
+		return "--scrape"
+	}
+	return "--record-states"
 }
 
 // newSilenceEnd returns the command that ends a silence. all is the value of --all-namespaces.

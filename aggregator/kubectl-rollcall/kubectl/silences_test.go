@@ -95,6 +95,9 @@ func TestSilenceGolden(t *testing.T) {
 		{state.Ref{Kind: state.KindClaim, Namespace: "shop", Name: "a"}, "/api/v1/namespaces/shop/persistentvolumeclaims/a",
 			map[string]string{id + "cache": `{"alert":"VolumeAlmostFull","until":"never","reason":"It is a \u001b[31mcache."}`}},
 		{state.Ref{Kind: state.KindClaim, Namespace: "shop", Name: "b"}, "/api/v1/namespaces/shop/persistentvolumeclaims/b", map[string]string{id + "cache": "true"}},
+		{state.Ref{Kind: state.KindPrometheusRule, Namespace: "shop", Name: "web"}, "/apis/monitoring.coreos.com/v1/namespaces/shop/prometheusrules/web", map[string]string{}},
+		{state.Ref{Kind: state.KindScrapeConfig, Namespace: "shop", Name: "db"}, "/apis/monitoring.coreos.com/v1alpha1/namespaces/shop/scrapeconfigs/db", map[string]string{}},
+		{state.Ref{Kind: state.KindServiceMonitor, Namespace: "shop", Name: "web"}, "/apis/monitoring.coreos.com/v1/namespaces/shop/servicemonitors/web", map[string]string{}},
 	}})
 	defer server.Close()
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
@@ -111,6 +114,7 @@ func TestSilenceGolden(t *testing.T) {
 		set + "deploy/web --alert=", set + "--namespace= --alert JobFailed", set + "-A -n other",
 		"silence", "silence list -o csv", "silence end cache", "silence end cache pvc/b", "silence end cache", "silence end cache",
 		set + "deploy/web --alert JobFailed",
+		set + "servicemonitor/web -n shop", set + "promrule/web", set + "scrapeconfigs.monitoring.coreos.com/db",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server.URL, "--kubeconfig", kubeconfig)...)
 		fmt.Fprintf(&all, "# kubectl rollcall %s\n%s\n", line, out)

@@ -100,6 +100,19 @@ const (
 	Replaced Health = "replaced"
 )
 
+// A Prospect describes what an [Unavailable] rule waits for.
+type Prospect int
+
+const (
+	// NeedsChange means that a user must change the rule or Rollcall's settings.
+	NeedsChange Prospect = iota
+	// NeedsWatch means that the rule lacks only kinds that are not watched.
+	NeedsWatch
+	// NeedsSeries means that only other namespaces have had the rule's series so far. They may be counters that its own
+	// targets have yet to report, and the rule is evaluated as soon as they do.
+	NeedsSeries
+)
+
 // A RuleStatus is a rule and the outcome of its last evaluation. Recording rules are not evaluated,
 // and are either OK or Unavailable.
 type RuleStatus struct {
@@ -109,6 +122,8 @@ type RuleStatus struct {
 	Error string
 	// Missing lists the metrics, selectors or sources that an Unavailable rule lacks.
 	Missing []string
+	// Prospect applies to an Unavailable rule.
+	Prospect Prospect
 	// ReplacedBy names the twins of a Replaced rule.
 	ReplacedBy []string
 	// Warning describes the data that the last evaluation lacked. It names no node.
@@ -130,6 +145,8 @@ type RuleStatus struct {
 type GroupStatus struct {
 	Name, Origin, Namespace string
 	Source                  rule.Source
+	// OfStack is [rule.Object.OfStack].
+	OfStack bool
 	// Interval is the effective interval, and never 0.
 	Interval, Offset time.Duration
 	Limit            int

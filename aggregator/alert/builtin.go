@@ -30,6 +30,29 @@ type Objects interface {
 	Unrecorded(kind state.Kind) error
 }
 
+// Causes explains the built-in alerts about monitors and rules. Their reasons are no labels, so that an alert lasts
+// while its reason changes.
+type Causes interface {
+	// Cause returns the cause of an alert with some labels. It is zero for other alerts.
+	Cause(alert labels.Labels) Cause
+}
+
+// A Cause is the present state of an alert's monitor or rules.
+type Cause struct {
+	// Text is added to the description.
+	Text string
+	// Undecided is set if the object has not been checked yet. The alert then keeps its state.
+	Undecided bool
+}
+
+// causeOf returns the cause of an alert of a group.
+func (m *Manager) causeOf(g *rule.Group, e *entry) Cause {
+	if g.Source != rule.FromBuiltin || m.env.Causes == nil {
+		return Cause{}
+	}
+	return m.env.Causes.Cause(e.Labels)
+}
+
 // adapts reports whether a group's rules and alerts are adapted to the objects.
 func (m *Manager) adapts(g *rule.Group) bool {
 	return g.Source == rule.FromBuiltin && m.env.Objects != nil
@@ -109,7 +132,7 @@ func (m *Manager) annotate(x *expander, e *entry) {
 		since = began.Format(time.RFC3339)
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
-	e.facts = cmp.Or(explained.Text, e.facts)
+	e.facts = cmp.Or(explained.Text, m.causeOf(x.tracker.group, e).Text, e.facts)
 	description := strings.TrimSpace(e.Annotations.Get("description") + " " + cmp.Or(e.facts, explained.Fallback))
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
 }

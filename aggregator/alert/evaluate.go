@@ -72,6 +72,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			m.finish(j, err)
 		case len(lacks) > 0:
 			j.unavailable(lacks)
+			j.status.Prospect = m.prospectOf(j, lacks)
 			m.prober.endDisproved(j)
 		case j.rule.Record != "":
 			m.finish(j, recordings.RecentFailure(recordOf(j.rule, j.group)))
@@ -230,6 +231,9 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	err = j.step(j.at, found, func(e *entry) string {
 		if doubtful[e] {
 			return h.String()
+		}
+		if m.causeOf(j.group, e).Undecided {
+			return "its object has not been checked yet"
 		}
 		return h.held(e)
 	})

@@ -60,6 +60,8 @@ type Env struct {
 	Recorder Recorder
 	// Companion may be nil.
 	Companion Companion
+	// Causes may be nil.
+	Causes Causes
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// APIServerDown reports whether the API server is down. It may be nil.

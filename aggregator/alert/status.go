@@ -35,6 +35,7 @@ func (m *Manager) publish() {
 	v := &view{at: time.Now(), started: m.started, store: m.store}
 	for _, g := range m.groups {
 		status := GroupStatus{Name: g.Name, Origin: g.Origin, Namespace: g.Namespace, Source: g.Source, Interval: g.Interval, Offset: g.Offset, Limit: g.Limit}
+		status.OfStack = g.OfStack
 		for _, r := range g.rules {
 			s := r.status
 			s.setAlerts(r.list(func(e *entry) bool { return e.active() && !e.borrowed }))

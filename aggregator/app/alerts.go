@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/unusable"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
@@ -36,6 +37,7 @@ func alertLookback(resolution time.Duration) time.Duration {
 type alerting struct {
 	manager    *alert.Manager
 	leaks      *trends.LeakSearch
+	unusable   *unusable.Finder
 	notifier   *notify.Notifier
 	silences   *silence.Index
 	past       history.Reader
@@ -68,23 +70,40 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 		return alerting{}, err
 	}
 	leaks := new(trends.LeakSearch)
+	finder := new(unusable.Finder)
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, APIServerDown: plane.isDown,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, Causes: finder, APIServerDown: plane.isDown,
 		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
+	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, kube, plane)) }
 	a.restored = manager.Restored
 	return alerting{
 		manager:    manager,
 		leaks:      leaks,
+		unusable:   finder,
 		notifier:   notifier,
 		silences:   silences,
 		past:       history.Reader{Log: a.fleet.Recorder},
 		restored:   func() bool { return a.restored() },
 		loadErrors: func() []rule.Error { return plane.loadErrors(rules) },
 		pages:      []obs.Page{manager.Page(), notifier.Page()},
-		work:       []func(context.Context){reload, manager.Run, notifier.Run, heartbeats},
+		work:       []func(context.Context){reload, manager.Run, notifier.Run, heartbeats, findUnusable},
 	}, nil
+}
+
+func unusableSources(rules *rule.Loader, manager *alert.Manager, kube Connection, plane controlPlane) unusable.Sources {
+	from := unusable.Sources{
+		Rules: func() ([]alert.GroupStatus, bool) {
+			return manager.Groups(nil), manager.Restored() && rules.HasCurrentObjects()
+		},
+		Outage:     func() bool { return plane.monitor.HadOutageWithin(watchRecovery) },
+		WatchFails: func() bool { return len(plane.failingWatches()) > 0 },
+	}
+	if kube.Discovery != nil {
+		from.Monitors = kube.Discovery.Refusals
+	}
+	return from
 }

@@ -18,6 +18,7 @@ import (
 func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, plane controlPlane, sink *sqlsink.Sink, limits *forecast.Forecast) {
 	j.Begun = alerts.restored
 	j.Add(alerts.manager.Supply)
+	j.Add(alerts.unusable.Supply)
 	j.Add(lostHistory(a.fleet))
 	j.Add(retentionNeeds(limits))
 	j.Add(plane.supply)

@@ -47,8 +47,9 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 				known = append(known, span)
 				continue
 			}
+			metric := l.Get(model.NameLabel)
 			covered.Unwatched = append(covered.Unwatched, coverage.Absence{
-				Kind: l.Get(model.NameLabel), From: span.From, To: span.To, Why: coverage.WhyUndecided,
+				Kind: metric, From: span.From, To: span.To, Why: journal.WhyUndecided(metric),
 			})
 		}
 		if len(known) == 0 {

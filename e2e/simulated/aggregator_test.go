@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
@@ -36,6 +37,8 @@ type aggregator struct {
 	// The other fields belong to the current process.
 	app    *app.Aggregator
 	fanout *fanout.Fanout
+	// silences is nil if alerts are off.
+	silences *silence.Index
 	// storage serves metrics.k8s.io, without k8s.io/apiserver.
 	storage map[string]rest.Storage
 	// custom does the same for custom.metrics.k8s.io, if the fleet scrapes.

@@ -43,6 +43,7 @@ func (c cluster) Validate(cfg *app.Config) error {
 func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	a, f := c.aggregator, c.aggregator.fleet
 	f.certify(env.Identity)
+	a.silences = env.Silences
 	client, err := kubernetes.NewForConfig(a.api.Config())
 	if err != nil {
 		return app.Connection{}, err

@@ -301,10 +301,12 @@ func TestAlertsAboutScrapedSeries(t *testing.T) {
 	t.Parallel()
 	withScraping(t, func(c *churn) {
 		c.deploy("node-1", "shop", "a").serves(func(time.Duration) string { return "not metrics" })
+		c.deployUnusable()
 		c.advance(1600)
 		c.wantResponse(http.StatusOK, `"alertname":"ScrapeTargetDown","job":"shop/web","namespace":"shop"`, "/api/v1/alerts")
 		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", alertstate="firing"})`, 1590, "1")
-	}, func(c *churn) { c.flags = append(c.flags, "--alerts") })
+		c.checkUnusable()
+	}, (*churn).addStack, (*churn).addUnusable)
 }
 
 func TestAlertAboutAScrapedSeriesHoldsWhileItsNodeIsMissing(t *testing.T) {

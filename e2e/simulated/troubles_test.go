@@ -54,12 +54,13 @@ func withTroubles(t *testing.T, objects []watchertest.Object, test func(c *churn
 	})
 }
 
-// troubledFlags returns flags with an invalid sink, an Alertmanager that is down, a rule that fails and a
-// rule file that does not load.
+// troubledFlags returns flags with an invalid sink, an Alertmanager that is down, a rule that fails, one that
+// lacks a metric, and a rule file that does not load.
 func troubledFlags(t *testing.T) []string {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"fails.yaml":   `{groups: [{name: g, rules: [{alert: Fails, expr: "kube_node_info + on () kube_node_info"}]}]}`,
+		"lacks.yaml":   `{groups: [{name: g, rules: [{alert: Lacks, expr: node_systemd_unit_state}]}]}`,
 		"invalid.yaml": `{groups: [{name: g, rules: [{alert: Invalid, expr: "("}]}]}`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

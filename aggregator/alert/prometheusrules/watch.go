@@ -16,19 +16,27 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/silences"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // pageSize is the number of objects in one list request. It is small, because one may have a megabyte.
 const pageSize = 20
 
 // Watch keeps the loader's objects current until ctx ends. It passes on those of the served and the
-// trusted namespaces. If served is empty, all are served.
-func Watch(ctx context.Context, client dynamic.Interface, served []string, into *rule.Loader, metrics *watcher.Metrics, log *slog.Logger) {
+// trusted namespaces. If served is empty, all are served. Their silences go to index, which may be nil.
+func Watch(ctx context.Context, client dynamic.Interface, served []string, into *rule.Loader, index *silence.Index, metrics *watcher.Metrics, log *slog.Logger) {
 	resource := schema.GroupVersionResource{Group: "monitoring.coreos.com", Version: "v1", Resource: "prometheusrules"}
 	s := store{loader: into, served: served}
 	w := watcher.New(resource.Resource, func() string { return "changes to their rules are not loaded" }, log, metrics)
-	w.Notify(s.report)
+	feed := silences.NewFeed(index, state.KindPrometheusRule, s.counts)
+	w.Notify(func(failed *watcher.Failure) {
+		feed.Report(failed)
+		s.report(failed)
+	})
 	watcher.Run(ctx, w, watcher.Source[*unstructured.UnstructuredList]{
 		Client: client.Resource(resource), PageSize: pageSize, Optional: true,
 		Check: func(page *unstructured.UnstructuredList, _ bool, err error) error {
@@ -37,7 +45,7 @@ func Watch(ctx context.Context, client dynamic.Interface, served []string, into 
 			}
 			return err
 		},
-	}, s)
+	}, silences.Tee(feed, s))
 }
 
 // A store implements [watcher.Store]. The item of an object that is not served is nil.
@@ -59,13 +67,21 @@ func (s store) report(failed *watcher.Failure) {
 	}
 }
 
+// counts reports whether the objects of a namespace are loaded. Rules without a namespace would see everything.
+func (s store) counts(namespace string) bool {
+	isServed := len(s.served) == 0 || slices.Contains(s.served, namespace)
+	return namespace != "" && (isServed || s.loader.Trusts(namespace))
+}
+
 func (s store) Convert(u *unstructured.Unstructured) (*rule.Object, error) {
 	namespace := u.GetNamespace()
-	if namespace == "" || len(s.served) > 0 && !slices.Contains(s.served, namespace) && !s.loader.Trusts(namespace) {
-		return nil, nil // Rules without a namespace would see everything.
+	if !s.counts(namespace) {
+		return nil, nil
 	}
 	spec, err := json.Marshal(u.Object["spec"])
-	return &rule.Object{Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time, Spec: spec}, err
+	o := &rule.Object{Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time, Spec: spec}
+	o.OfStack = targets.IsOfStack(u.GetLabels())
+	return o, err
 }
 
 func (s store) Set(o *rule.Object) {

@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/prometheusrules"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 )
 
 func TestMain(m *testing.M) {
@@ -83,7 +84,8 @@ func (s *server) send(event, item string) {
 }
 
 func item(namespace, name string) string {
-	return fmt.Sprintf(`{"apiVersion": "monitoring.coreos.com/v1", "kind": "PrometheusRule", "metadata": {"namespace": %q, "name": %q, "resourceVersion": "2"},
+	return fmt.Sprintf(`{"apiVersion": "monitoring.coreos.com/v1", "kind": "PrometheusRule", "metadata": {"namespace": %q, "name": %q, "resourceVersion": "2",
+		"labels": {"chart": "kube-prometheus-stack-88.5.3"}, "annotations": {"silence.rollcall/a": "{\"until\": \"never\", \"reason\": \"known\"}"}},
 		"spec": {"groups": [{"name": "g", "partial_response_strategy": "abort", "rules": [{"alert": "A", "expr": 1}, {"alert": "B", "expr": "up < 1"}]}]}}`, namespace, name)
 }
 
@@ -97,12 +99,26 @@ func TestWatch(t *testing.T) {
 		var logged bytes.Buffer
 		log := slog.New(slog.NewTextHandler(&logged, nil))
 		loader := rule.NewLoader(rule.Config{Objects: true, TrustedNamespaces: []string{"ops"}}, log)
-		go prometheusrules.Watch(t.Context(), client, []string{"shop"}, loader, watcher.NewMetrics(prometheus.NewRegistry()), log)
+		index := silence.NewIndex(nil)
+		go prometheusrules.Watch(t.Context(), client, []string{"shop"}, loader, index, watcher.NewMetrics(prometheus.NewRegistry()), log)
 		expect := func(when, origins, failure string, complete bool) {
 			t.Helper()
 			var got []string
 			for _, g := range loader.Groups() {
 				got = append(got, strings.TrimPrefix(g.Origin, "PrometheusRule/"))
+				if !g.OfStack {
+					t.Errorf("%s: %s is not recognized as the stack's", when, g.Origin)
+				}
+			}
+			var silenced []string
+			for _, one := range index.List() {
+				silenced = append(silenced, one.Object.Namespace+"/"+one.Object.Name)
+			}
+			if strings.Join(silenced, " ") != origins {
+				t.Errorf("%s: got silences on %v, want %q", when, silenced, origins)
+			}
+			if got := loader.HasCurrentObjects(); got != (failure == "") {
+				t.Errorf("%s: the objects are current: %t", when, got)
 			}
 			errs := loader.Errors()
 			if strings.Join(got, " ") != origins || (len(errs) == 0) != (failure == "") || !strings.Contains(fmt.Sprint(errs), failure) || loader.Complete() != complete {

@@ -726,6 +726,18 @@ groups:
       action: Read the errors with kubectl rollcall alerts rules.
       link: /
 
+  # Package unusable chooses the objects of this alert and of RollcallMonitorRefused, and adds the reason to the description.
+  - alert: RollcallRulesNotEvaluated
+    expr: max by (namespace, kind, name) (rollcall_rules_not_evaluated) > 0
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Rules are not evaluated, because they need series that they cannot get.
+      description: Rollcall does not evaluate {{ $value }} of the rules of {{ $labels.kind }} {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.name }}.
+      action: Change or remove these rules, or provide what they need. Read the reason for each with kubectl rollcall alerts rules.
+      link: /alerts{{ with $labels.namespace }}/{{ . }}{{ end }}
+
   - alert: RollcallNotificationsFailing
     expr: max by (receiver) (rollcall_notifications_failing) == 1
     for: 10m

@@ -13,3 +13,14 @@ groups:
       description: Rollcall cannot scrape {{ $value }} target{{ if gt $value 1.0 }}s{{ end }} of the job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}{{ end }}. Alerts that need the missing metrics will not fire.
       action: Read the errors with kubectl rollcall targets.
       link: /targets
+
+  - alert: RollcallMonitorRefused
+    expr: max by (namespace, kind, name) (rollcall_monitor_refused) == 1
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A monitor or one of its endpoints is refused, so its targets are not scraped.
+      description: Rollcall refuses {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }}.
+      action: Change or remove the monitor, or grant what it needs. Read the reason for each endpoint with kubectl rollcall targets.
+      link: /targets

@@ -172,3 +172,10 @@ func (l *Loader) Complete() bool {
 	defer l.mu.Unlock()
 	return !l.fromFiles.incomplete && !l.fromObjects.incomplete
 }
+
+// HasCurrentObjects reports whether the objects have been listed, and their watch works. It is true if none are watched.
+func (l *Loader) HasCurrentObjects() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.fromObjects.incomplete && !slices.ContainsFunc(l.fromObjects.errors, Error.IsWatchFailure)
+}

@@ -16,17 +16,25 @@ type Object struct {
 	Created         time.Time
 	// Spec is JSON.
 	Spec []byte
+	// OfStack is set if it has the labels of kube-prometheus-stack.
+	OfStack bool
 }
 
 func (o Object) origin() string { return objectKind + "/" + o.Namespace + "/" + o.Name }
 
 // ObjectNamespace returns the namespace of a group's PrometheusRule, even if that is trusted. It is empty for other sources.
 func ObjectNamespace(source Source, origin string) string {
-	if source != FromObject {
-		return ""
-	}
-	namespace, _, _ := strings.Cut(strings.TrimPrefix(origin, objectKind+"/"), "/")
+	namespace, _ := ObjectOf(source, origin)
 	return namespace
+}
+
+// ObjectOf returns the namespace and the name of a group's PrometheusRule. Both are empty for other sources.
+func ObjectOf(source Source, origin string) (namespace, name string) {
+	if source != FromObject {
+		return "", ""
+	}
+	namespace, name, _ = strings.Cut(strings.TrimPrefix(origin, objectKind+"/"), "/")
+	return namespace, name
 }
 
 // objects holds what the watch has reported.
@@ -98,6 +106,7 @@ func (l *Loader) parseObject(o Object, before *object) *object {
 	groups, err := guarded(l.log, next.origin, func() ([]Group, error) { return parseSpec(next.origin, o.Spec, limit) })
 	for i := range groups {
 		groups[i].Namespace = scope
+		groups[i].OfStack = o.OfStack
 	}
 	next.version = next.updated(groups, err)
 	return next

@@ -24,6 +24,8 @@ type Group struct {
 	Origin string
 	// Namespace is the only namespace that the rules may see. If it is empty, they see everything.
 	Namespace string
+	// OfStack is [Object.OfStack].
+	OfStack bool
 	// Interval is the time between evaluations, or 0 for the default.
 	Interval time.Duration
 	// Offset is how far in the past the rules are evaluated (query_offset).

@@ -184,6 +184,9 @@ RollcallRulesFailing:
 RollcallRulesNotLoaded:
   title: Sources of rules that fail to load
   query: max(rollcall_rule_sources_failing)
+RollcallRulesNotEvaluated:
+  title: Rules that are not evaluated
+  query: max by (namespace, kind, name) (rollcall_rules_not_evaluated)
 RollcallNotificationsFailing:
   title: Failing receivers
   query: max by (receiver) (rollcall_notifications_failing)
@@ -193,3 +196,6 @@ Watchdog:
 ScrapeTargetDown:
   title: Targets that are down, by job
   query: count by (namespace, job) (up{job!~"kubelet|node-exporter|kube-state-metrics", $object} == 0)
+RollcallMonitorRefused:
+  title: Refused monitors
+  query: max by (namespace, kind, name) (rollcall_monitor_refused)

@@ -123,7 +123,7 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	}
 	if c.env.Rules != nil && c.env.Config.Alerts.Rules.Objects {
 		s.Work = append(s.Work, func(ctx context.Context) {
-			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.watches, c.env.Log)
+			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.env.Silences, c.watches, c.env.Log)
 		})
 	}
 	s.Work = append(s.Work, c.scraping...)

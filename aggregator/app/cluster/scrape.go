@@ -21,7 +21,7 @@ func (c *connection) connectScraping(result *app.Connection) *monitors.PodStore 
 	d := discovery.New(cfg, c.env.Log)
 	watches := monitors.New(monitors.Config{
 		Discovery: d, Services: c.kube.CoreV1().Services(""), Slices: c.kube.DiscoveryV1().EndpointSlices(""), Ingresses: c.kube.NetworkingV1().Ingresses(""),
-		Custom: c.kube.custom, Served: c.env.Config.Namespaces, Trusts: cfg.Trusts,
+		Custom: c.kube.custom, Served: c.env.Config.Namespaces, Trusts: cfg.Trusts, Silences: c.env.Silences,
 	}, c.watches, c.env.Log)
 	keys := monitors.Keys{Client: c.kube.CoreV1(), Home: c.flags.namespace, OwnSecrets: []string{authority.AuthoritySecret, authority.GossipSecret}}
 	c.scraping = []func(context.Context){watches.Run, func(ctx context.Context) { d.Run(ctx, keys.Read) }}

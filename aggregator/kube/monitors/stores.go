@@ -78,10 +78,11 @@ func (w *Watches) monitors(r discovery.Resource) store[*unstructured.Unstructure
 	kind := discovery.MonitorKinds()[r]
 	convert := func(u *unstructured.Unstructured) *monitor.Object {
 		namespace := u.GetNamespace()
-		if namespace == "" || !w.serves(namespace) && !w.cfg.Trusts(namespace) {
+		if !w.usesMonitorsOf(namespace) {
 			return nil
 		}
 		o := &monitor.Object{Kind: kind, Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time}
+		o.Replaced = isReplaced(o.Name, u.GetLabels())
 		spec, _ := json.Marshal(u.Object["spec"]) // It was decoded from JSON.
 		if len(spec) <= monitor.MaxSpec {
 			o.Spec = string(spec)

@@ -22,8 +22,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/silences"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // The numbers of objects in one list request. The second is small, because such an object may have a megabyte.
@@ -40,6 +43,8 @@ type Config struct {
 	// Trusts accepts count in any case.
 	Served []string
 	Trusts func(namespace string) bool
+	// Silences takes the silences on monitors. It may be nil.
+	Silences *silence.Index
 }
 
 // Watches feeds a discovery.
@@ -99,7 +104,9 @@ func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource) {
 		resource.Version = "v1alpha1"
 	}
 	report := w.reporter(r, resource.GroupResource().String())
+	feed := silences.NewFeed(w.cfg.Silences, state.Kind(discovery.MonitorKinds()[r]), w.usesMonitorsOf)
 	watch := w.watcher(r, func(failed *watcher.Failure) {
+		feed.Report(failed)
 		if failed == nil || !apierrors.IsNotFound(failed.Err) {
 			report(failed)
 			return
@@ -110,7 +117,7 @@ func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource) {
 	watcher.Run(ctx, watch, watcher.Source[*unstructured.UnstructuredList]{
 		Client:   w.cfg.Custom.Resource(resource),
 		PageSize: smallPage, Optional: true, Check: checkList[*unstructured.UnstructuredList],
-	}, w.monitors(r))
+	}, silences.Tee(feed, w.monitors(r)))
 }
 
 func (w *Watches) watcher(r discovery.Resource, report func(*watcher.Failure)) *watcher.Watcher {
@@ -147,6 +154,10 @@ func checkList[L interface {
 
 func (w *Watches) serves(namespace string) bool {
 	return len(w.cfg.Served) == 0 || slices.Contains(w.cfg.Served, namespace)
+}
+
+func (w *Watches) usesMonitorsOf(namespace string) bool {
+	return namespace != "" && (w.serves(namespace) || w.cfg.Trusts(namespace))
 }
 
 // A versioned is the item of an object. Its value is nil if the object does not count.

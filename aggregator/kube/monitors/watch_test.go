@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 )
 
 func annotatedService(namespace string) *corev1.Service {
@@ -42,10 +43,11 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		cfg := discovery.Config{Config: monitor.Config{Interval: time.Minute}, Annotations: true}
 		d, client := discovery.New(cfg, log), api.Config()
 		typed := kubernetes.NewForConfigOrDie(client)
+		index := silence.NewIndex(nil)
 		w := New(Config{
 			Discovery: d, Services: typed.CoreV1().Services(""), Slices: typed.DiscoveryV1().EndpointSlices(""),
 			Ingresses: typed.NetworkingV1().Ingresses(""), Custom: dynamic.NewForConfigOrDie(client),
-			Served: []string{"shop"}, Trusts: cfg.Trusts,
+			Served: []string{"shop"}, Trusts: cfg.Trusts, Silences: index,
 		}, watcher.NewMetrics(prometheus.NewRegistry()), log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 		var running sync.WaitGroup
@@ -72,6 +74,10 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		want("http://10.0.0.1:8080/metrics")
 		if notes := d.Report(func(string) bool { return true }).Notes; !strings.Contains(fmt.Sprint(notes), "lacks the CRDs of these kinds: ServiceMonitor, PodMonitor, Probe, ScrapeConfig.") {
 			t.Errorf("got the notes %q", notes)
+		}
+
+		if index.Loading() {
+			t.Error("messages wait for the silences of kinds that are not defined")
 		}
 
 		api.SetDown(true)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
@@ -22,10 +23,12 @@ const (
 	APIServerDown        = "rollcall_apiserver_down"
 	CutOff               = "rollcall_aggregator_cut_off"
 	HistoryLost          = "rollcall_history_lost_seconds"
+	MonitorRefused       = "rollcall_monitor_refused"
 	NotificationsFailing = "rollcall_notifications_failing"
 	RetentionNeed        = "rollcall_retention_need_ratio"
 	RuleSourcesFailing   = "rollcall_rule_sources_failing"
 	RulesFailing         = "rollcall_rules_failing"
+	RulesNotEvaluated    = "rollcall_rules_not_evaluated"
 	SinkFailing          = "rollcall_sink_failing"
 	WatchFailing         = "rollcall_watch_failing"
 )
@@ -37,10 +40,12 @@ var Help = map[string]string{
 	APIServerDown:        "1 while no aggregator can reach the API server, or while that is not ready, otherwise 0.",
 	CutOff:               "1 while this aggregator cannot reach the API server, although another one can.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
+	MonitorRefused:       "1 for each monitor that is refused, or that has an endpoint of which all targets are refused.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
 	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more. At least 1 if the limit has been reached.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
+	RulesNotEvaluated:    "Rules of a PrometheusRule or a file that are not evaluated, because they need series that they cannot get.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
 	WatchFailing:         "1 for each resource that cannot be listed or watched, although the API server is reachable.",
 }
@@ -48,7 +53,10 @@ var Help = map[string]string{
 // The labels of these metrics.
 const (
 	AggregatorLabel = "aggregator"
+	KindLabel       = "kind"
 	LimitLabel      = "limit"
+	NameLabel       = "name"
+	NamespaceLabel  = "namespace"
 	NodeLabel       = "node"
 	ReceiverLabel   = "receiver"
 	ResourceLabel   = "resource"
@@ -66,6 +74,8 @@ func HasLabel(metric, label string) bool {
 		return label == ResourceLabel
 	case HistoryLost:
 		return label == NodeLabel
+	case MonitorRefused, RulesNotEvaluated:
+		return slices.Contains([]string{NamespaceLabel, KindLabel, NameLabel}, label)
 	case NotificationsFailing:
 		return label == ReceiverLabel
 	case RetentionNeed:
@@ -86,9 +96,17 @@ const (
 	ahead = 300
 )
 
-// Undecided is the value of a series that is unknown until all agents have reported their copies. Queries
-// omit it, and report its time as missing. No supplied metric is negative.
+// Undecided is the value of a series that is unknown at present. Queries omit it, and report its time as missing.
+// No supplied metric is negative.
 const Undecided = -1
+
+// WhyUndecided returns the reason why a metric can be [Undecided].
+func WhyUndecided(metric string) string {
+	if metric == MonitorRefused || metric == RulesNotEvaluated {
+		return coverage.WhyUnlisted
+	}
+	return coverage.WhyUndecided
+}
 
 // A Supplier calls add with the current value of each of its series. The labels must be unique, and
 // include the name of a supplied metric. The label namespace decides who sees a series, as for an alert.

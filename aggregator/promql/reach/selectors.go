@@ -88,6 +88,9 @@ func TargetLabels() []string { return []string{targets.JobLabel, "service", Expo
 const whyHidden = "the rules of the namespace %[1]s see only its own series, and it has no such series; " +
 	"move the rule to one of alerts.trustedNamespaces, or select namespace=%[1]q, which a trusted exporter's series have with honorLabels"
 
+// IsHidden reports whether a lack of a namespace's rule is due to [Scope.Hidden].
+func IsHidden(l Lack, namespace string) bool { return l.Why == fmt.Sprintf(whyHidden, namespace) }
+
 // mayMatchRecorded reports whether the matchers admit a namespace that a recorded series can have.
 func (c *checker) mayMatchRecorded(ms model.Matchers) bool {
 	return c.scope.Namespace == "" || ms.Match(model.NamespaceLabel, c.scope.Namespace) || ms.Match(model.NamespaceLabel, "")

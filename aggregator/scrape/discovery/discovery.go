@@ -90,6 +90,8 @@ type object struct {
 	// the evaluation uses them.
 	parsed *monitor.Monitor
 	weight int
+	// replaced is the current value of [monitor.Object.Replaced]. A change of labels must not parse the object again.
+	replaced bool
 }
 
 type pod struct {
@@ -248,14 +250,17 @@ func (d *Discovery) SetMonitor(o *monitor.Object) { d.change(func() { d.setMonit
 func (d *Discovery) setMonitor(o *monitor.Object) {
 	ns := d.namespace(o.Namespace)
 	key := objectKey{o.Kind, o.Name}
-	if old := ns.objects[key]; old != nil && old.Spec == o.Spec && old.Created.Equal(o.Created) {
+	old := ns.objects[key]
+	isSameObject := old != nil && old.Created.Equal(o.Created)
+	if isSameObject && old.Spec == o.Spec {
+		old.replaced = o.Replaced
 		return
 	}
 	delete(ns.objects, key)
 	if !d.cfg.Trusts(o.Namespace) && ns.specBytes()+len(o.Spec) > maxSpecBytes {
-		o = &monitor.Object{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Created: o.Created}
+		o = &monitor.Object{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Created: o.Created, Replaced: o.Replaced}
 	}
-	ns.objects[key], ns.objectsChanged = &object{Object: o}, true
+	ns.objects[key], ns.objectsChanged = &object{Object: o, replaced: o.Replaced}, true
 }
 
 func (ns *namespace) specBytes() (n int) {

@@ -87,6 +87,8 @@ type Object struct {
 	Created         time.Time
 	// Spec is in JSON. It is empty if it is too large to keep.
 	Spec string
+	// Replaced is set if it monitors a program that Rollcall replaces or does not need. Its refusal then raises no alert.
+	Replaced bool
 }
 
 // MaxSpec limits the specification of a monitor, in bytes.

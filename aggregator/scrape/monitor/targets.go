@@ -69,6 +69,12 @@ type Result struct {
 // Excluded reports whether the monitor itself may be meant to leave the pod without a target.
 func (r Result) Excluded() bool { return r.NoPort || errors.Is(r.Err, ErrDropped) }
 
+// IsRefusal reports whether Rollcall denies a target that the monitor is meant to have, and that could be scraped.
+func (r Result) IsRefusal() bool {
+	isPointless := errors.Is(r.Err, ErrSkipped) || errors.Is(r.Err, errLoopback)
+	return r.Err != nil && !r.Excluded() && !isPointless
+}
+
 // ExceedsLimit reports whether a limit of Rollcall's own keeps it from finding the pod's targets.
 func (r Result) ExceedsLimit() bool {
 	return errors.Is(r.Err, errOversized) || errors.Is(r.Err, errCandidates)

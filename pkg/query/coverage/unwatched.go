@@ -10,13 +10,14 @@ import (
 const (
 	WhyOnlyInMemory = "an aggregator keeps this metric only in memory, from its start and for up to a day"
 	WhyUndecided    = "its value depends on agents that have not reported their copies"
+	WhyUnlisted     = "the aggregator had no current list of the objects that it describes"
 
 	WhyAlertsUnrecorded = "no aggregator recorded all alerts then, or their history has expired"
 	WhyAlertsCut        = "the alerts of a namespace exceeded their share of the history, so the oldest were dropped; fix the rules that flap, or raise --state-budget"
 )
 
 func (a Absence) isOfMetric() bool {
-	return slices.Contains([]string{WhyOnlyInMemory, WhyUndecided, WhyAlertsUnrecorded, WhyAlertsCut}, a.Why)
+	return slices.Contains([]string{WhyOnlyInMemory, WhyUndecided, WhyUnlisted, WhyAlertsUnrecorded, WhyAlertsCut}, a.Why)
 }
 
 // Subject names the metric, the kind or the node that an unwatched period concerns.

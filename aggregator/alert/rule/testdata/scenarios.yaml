@@ -601,6 +601,7 @@
     rollcall_sink_failing{sink="sql"} 1x59 0x120
     rollcall_rules_failing 2x59 0x120
     rollcall_rule_sources_failing 1x59 0x120
+    rollcall_rules_not_evaluated{namespace="shop", kind="PrometheusRule", name="web"} 1x29 2x29
     rollcall_notifications_failing{receiver="slack"} 1x59 0x120
   fires:
   - 'RollcallHistoryLost{} 10-65'
@@ -608,6 +609,7 @@
   - 'RollcallSinkFailing{sink="sql"} 15-65'
   - 'RollcallRulesFailing{} 15-65'
   - 'RollcallRulesNotLoaded{} 15-60'
+  - 'RollcallRulesNotEvaluated{kind="PrometheusRule", name="web", namespace="shop"} 15-65'
   - 'RollcallNotificationsFailing{receiver="slack"} 10-65'
 - name: Rollcall fails briefly, and a departed node takes its last seconds with it
   series: |

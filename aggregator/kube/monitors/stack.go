@@ -1,0 +1,27 @@
+package monitors
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// isReplaced reports whether a monitor, given its name and labels, is that of a program which Rollcall replaces or does not need.
+func isReplaced(name string, labels map[string]string) bool {
+	program := labels["app.kubernetes.io/name"]
+	if slices.Contains([]string{"kube-state-metrics", "node-exporter", "prometheus-node-exporter"}, program) {
+		return true
+	}
+	if !targets.IsOfStack(labels) {
+		return false
+	}
+	if slices.Contains([]string{"kubelet", "prometheus", "prometheus-operator"}, program) { // in kube-prometheus
+		return true
+	}
+	// The monitors that a user adds through the chart's values have Prometheus' label app, but their own names.
+	isOfComponent := func(suffix string) bool {
+		return strings.HasSuffix(name, suffix) && strings.HasSuffix(labels["app"], suffix)
+	}
+	return slices.ContainsFunc([]string{"-kubelet", "-operator", "-prometheus"}, isOfComponent)
+}

@@ -1,0 +1,31 @@
+package monitors
+
+import "testing"
+
+// The names and labels are as in kube-prometheus-stack 88.5.3, for a release named kps.
+func TestIsReplaced(t *testing.T) {
+	const prefix = "kps-kube-prometheus-stack-"
+	ofChart := func(component string) map[string]string {
+		return map[string]string{"app": "kube-prometheus-stack-" + component, "chart": "kube-prometheus-stack-88.5.3"}
+	}
+	for name, tt := range map[string]struct {
+		labels map[string]string
+		want   bool
+	}{
+		prefix + "kubelet":             {ofChart("kubelet"), true},
+		prefix + "operator":            {ofChart("operator"), true},
+		prefix + "prometheus":          {ofChart("prometheus"), true},
+		"kps-kube-state-metrics":       {map[string]string{"app.kubernetes.io/name": "kube-state-metrics"}, true},
+		"kps-prometheus-node-exporter": {map[string]string{"app.kubernetes.io/name": "prometheus-node-exporter"}, true},
+		prefix + "kube-etcd":           {ofChart("kube-etcd"), false},
+		prefix + "alertmanager":        {ofChart("alertmanager"), false},
+		"additional-operator":          {ofChart("prometheus"), false},
+		"postgres-operator":            {map[string]string{"app": "postgres-operator"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := isReplaced(name, tt.labels); got != tt.want {
+				t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
+	}
+}

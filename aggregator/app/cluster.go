@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
@@ -144,6 +145,8 @@ type Services struct {
 	Work []func(context.Context)
 	// Pages are added to /debug.
 	Pages []obs.Page
+	// Series supplies series about their health to PromQL. It may be nil.
+	Series journal.Supplier
 	// Metrics replaces Env.Registry as the source of /metrics. It may be nil.
 	Metrics prometheus.Gatherer
 }

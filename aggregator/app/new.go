@@ -271,6 +271,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if rules != nil {
 		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, plane, sink, limits)
 	}
+	if rules != nil && services.Series != nil {
+		cfg.PromQL.Journal.Add(services.Series)
+	}
 
 	// The plain HTTP servers.
 	if apiPort != nil || cfg.Standalone {

@@ -75,13 +75,17 @@ func expectationsOf(t *testing.T, objects []watchertest.Object) (names, types na
 	return names, types
 }
 
+// certificateAlerts need the authenticated port, which a simulated fleet lacks.
+var certificateAlerts = []string{"RollcallTrustExpiring", "RollcallCertificateExpiring", "RollcallCertificateUnusable"}
+
 // matchingAlerts returns the built-in alerts whose conditions hold.
 func (c *churn) matchingAlerts() namesByObject {
 	found := namesByObject{}
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
 			subjects := c.subjects(r.Expr)
-			if len(subjects) == 0 && slices.Contains(apiServerAlerts, r.Alert) {
+			testedElsewhere := slices.Contains(apiServerAlerts, r.Alert) || slices.Contains(certificateAlerts, r.Alert)
+			if len(subjects) == 0 && testedElsewhere {
 				continue
 			}
 			if len(subjects) == 0 {

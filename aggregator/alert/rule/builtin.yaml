@@ -694,6 +694,40 @@ groups:
       action: Raise the agents' --max-disk for samples, changes or cluster_log (the last up to 1Gi), --max-series-disk for series, and --max-copies-disk for copies. Raise the aggregators' --state-budget for cluster_log_memory. Otherwise, lower the retention.
       link: /
 
+  # The series of deadlines exist only while one is near.
+  - alert: RollcallTrustExpiring
+    expr: min by (certificate) (rollcall_certificate_deadline_timestamp_seconds{certificate!="user"})
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Clients with an old copy of Rollcall's CA will fail within a month.
+      description: Clients of port 8443 that keep an old copy of {{ $labels.certificate }}.crt, such as Grafana or oauth2-proxy, will fail at {{ humanizeTimestamp $value }}. Rollcall cannot see their copies, so this alert lasts until then. The API server is not affected.
+      action: Give such clients the current anchor.crt of the ConfigMap rollcall-trust. Then, or if you have none, run kubectl rollcall silence set --alert RollcallTrustExpiring --for 32d --reason updated.
+      link: /
+
+  - alert: RollcallCertificateExpiring
+    expr: min(rollcall_certificate_deadline_timestamp_seconds{certificate="user"})
+    for: 5m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Your certificate for port 8443 has not been renewed.
+      description: The certificate in your Secret is valid only until {{ humanizeTimestamp $value }}. The API server is not affected.
+      action: Renew the Secret, or find out why cert-manager has not. If the renewal is planned for later, run kubectl rollcall silence set --alert RollcallCertificateExpiring --for 7d --reason planned.
+      link: /
+
+  - alert: RollcallCertificateUnusable
+    expr: max(rollcall_certificate_unusable) == 1
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Your certificate for port 8443 is missing or invalid.
+      description: Rollcall cannot load the certificate in your Secret. An aggregator serves the last valid one until it restarts. The API server is not affected.
+      action: Read the cause in the aggregator's log, and repair the Secret.
+      link: /
+
   - alert: RollcallSinkFailing
     expr: max by (sink) (rollcall_sink_failing) == 1
     for: 15m

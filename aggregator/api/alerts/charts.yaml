@@ -175,6 +175,17 @@ RollcallRetentionAtRisk:
   title: Share of each limit that the retention needs
   unit: share
   query: max by (limit) (rollcall_retention_need_ratio)
+RollcallTrustExpiring:
+  title: Time until old copies of the CA fail
+  unit: seconds
+  query: min by (certificate) (rollcall_certificate_deadline_timestamp_seconds{certificate!="user"}) - time()
+RollcallCertificateExpiring:
+  title: Time until the certificate expires
+  unit: seconds
+  query: min(rollcall_certificate_deadline_timestamp_seconds{certificate="user"}) - time()
+RollcallCertificateUnusable:
+  title: Time in which the certificate was unusable
+  query: max(rollcall_certificate_unusable)
 RollcallSinkFailing:
   title: Failing sinks
   query: max by (sink) (rollcall_sink_failing)

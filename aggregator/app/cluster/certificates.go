@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/usercert"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 )
 
 // certificates holds the certificates of the authenticated port.
@@ -17,7 +21,7 @@ type certificates struct {
 	user      *usercert.Dir // nil without --resource-cert-dir
 }
 
-// newCertificates adds the reloading of the user's certificate to s.
+// newCertificates adds the reloading of the user's certificate, and the series for alerts, to s.
 func (c *connection) newCertificates(s *app.Services) certificates {
 	certs := certificates{own: c.env.Identity.Certificate, deadlines: func() authority.Deadlines { return authority.Deadlines{} }}
 	if c.keeper != nil {
@@ -28,6 +32,7 @@ func (c *connection) newCertificates(s *app.Services) certificates {
 		certs.user = usercert.Open(c.flags.certDir, c.flags.serviceName(), c.env.Log)
 		s.Work = append(s.Work, certs.user.Run)
 	}
+	s.Series = certs.supply
 	return certs
 }
 
@@ -39,6 +44,27 @@ func (c certificates) forName(serverName string) (tls.Certificate, error) {
 		}
 	}
 	return c.own()
+}
+
+// supply is a [journal.Supplier].
+func (c certificates) supply(add func(labels.Labels, float64)) {
+	addDeadline := func(certificate string, deadline time.Time) {
+		if !deadline.IsZero() {
+			add(labels.FromStrings(model.MetricNameLabel, journal.CertificateDeadline, journal.CertificateLabel, certificate), float64(deadline.Unix()))
+		}
+	}
+	deadlines := c.deadlines()
+	addDeadline("ca", deadlines.YearlyCA)
+	addDeadline("anchor", deadlines.Anchor)
+	if c.user == nil {
+		return
+	}
+	addDeadline("user", c.user.Deadline())
+	unusable := 0.0
+	if c.user.Err() != nil {
+		unusable = 1
+	}
+	add(labels.FromStrings(model.MetricNameLabel, journal.CertificateUnusable), unusable)
 }
 
 // problems returns the sentences for /debug/resource.

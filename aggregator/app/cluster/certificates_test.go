@@ -2,13 +2,18 @@ package cluster
 
 import (
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
+	"github.com/rollcall-metrics/rollcall/aggregator/pki/usercert"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 )
@@ -66,6 +71,31 @@ func TestCertificateForName(t *testing.T) {
 			}
 			if problems := certs.problems(); len(problems) != tt.problems {
 				t.Errorf("problems %q", problems)
+			}
+		})
+	}
+}
+
+func TestSeriesOfCertificates(t *testing.T) {
+	missing := usercert.Open(t.TempDir(), "", slog.New(slog.DiscardHandler))
+	for name, tt := range map[string]struct {
+		deadlines authority.Deadlines
+		user      *usercert.Dir
+		want      map[string]float64
+	}{
+		"nothing is due": {},
+		"no Secret":      {user: missing, want: map[string]float64{`{__name__="rollcall_certificate_unusable"}`: 1}},
+		"both are due": {deadlines: authority.Deadlines{YearlyCA: time.Unix(1, 0), Anchor: time.Unix(2, 0)}, want: map[string]float64{
+			`{__name__="rollcall_certificate_deadline_timestamp_seconds", certificate="ca"}`:     1,
+			`{__name__="rollcall_certificate_deadline_timestamp_seconds", certificate="anchor"}`: 2,
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			certs := certificates{deadlines: func() authority.Deadlines { return tt.deadlines }, user: tt.user}
+			got := map[string]float64{}
+			certs.supply(func(l labels.Labels, v float64) { got[l.String()] = v })
+			if !maps.Equal(got, tt.want) {
+				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})
 	}

@@ -21,6 +21,8 @@ const (
 	Alerts               = "ALERTS"
 	AlertsForState       = "ALERTS_FOR_STATE"
 	APIServerDown        = "rollcall_apiserver_down"
+	CertificateDeadline  = "rollcall_certificate_deadline_timestamp_seconds"
+	CertificateUnusable  = "rollcall_certificate_unusable"
 	CutOff               = "rollcall_aggregator_cut_off"
 	HistoryLost          = "rollcall_history_lost_seconds"
 	MonitorRefused       = "rollcall_monitor_refused"
@@ -38,6 +40,8 @@ var Help = map[string]string{
 	Alerts:               "1 for each pending or firing alert.",
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
 	APIServerDown:        "1 while no aggregator can reach the API server, or while that is not ready, otherwise 0.",
+	CertificateDeadline:  "When clients of the authenticated port will stop accepting its certificate, in Unix seconds, if that is at most a month away.",
+	CertificateUnusable:  "1 while the user's own certificate for the authenticated port is missing or invalid, otherwise 0.",
 	CutOff:               "1 while this aggregator cannot reach the API server, although another one can.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	MonitorRefused:       "1 for each monitor that is refused, or that has an endpoint of which all targets are refused.",
@@ -52,15 +56,16 @@ var Help = map[string]string{
 
 // The labels of these metrics.
 const (
-	AggregatorLabel = "aggregator"
-	KindLabel       = "kind"
-	LimitLabel      = "limit"
-	NameLabel       = "name"
-	NamespaceLabel  = "namespace"
-	NodeLabel       = "node"
-	ReceiverLabel   = "receiver"
-	ResourceLabel   = "resource"
-	SinkLabel       = "sink"
+	AggregatorLabel  = "aggregator"
+	CertificateLabel = "certificate"
+	KindLabel        = "kind"
+	LimitLabel       = "limit"
+	NameLabel        = "name"
+	NamespaceLabel   = "namespace"
+	NodeLabel        = "node"
+	ReceiverLabel    = "receiver"
+	ResourceLabel    = "resource"
+	SinkLabel        = "sink"
 )
 
 // HasLabel reports whether the series of one of these metrics can have a label.
@@ -68,6 +73,8 @@ func HasLabel(metric, label string) bool {
 	switch metric {
 	case Alerts, AlertsForState:
 		return true
+	case CertificateDeadline:
+		return label == CertificateLabel
 	case CutOff:
 		return label == AggregatorLabel
 	case WatchFailing:

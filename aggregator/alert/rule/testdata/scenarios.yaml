@@ -611,6 +611,19 @@
   - 'RollcallRulesNotLoaded{} 15-60'
   - 'RollcallRulesNotEvaluated{kind="PrometheusRule", name="web", namespace="shop"} 15-65'
   - 'RollcallNotificationsFailing{receiver="slack"} 10-65'
+- name: the CA of an earlier release is replaced soon, and the user's certificate is overdue and then missing
+  series: |
+    rollcall_certificate_deadline_timestamp_seconds{certificate="ca"} 63600x59
+    rollcall_certificate_deadline_timestamp_seconds{certificate="user"} 90000x59
+    rollcall_certificate_unusable 0x59 1x59 0x60
+  fires:
+  - 'RollcallTrustExpiring{certificate="ca"} 15-65'
+  - 'RollcallCertificateExpiring{} 5-65'
+  - 'RollcallCertificateUnusable{} 75-125'
+- name: cert-manager takes a few minutes to issue and to renew a certificate
+  series: |
+    rollcall_certificate_unusable 1x5 0x174
+    rollcall_certificate_deadline_timestamp_seconds{certificate="user"} _x60 90000x2
 - name: Rollcall fails briefly, and a departed node takes its last seconds with it
   series: |
     up{node="n1", job="kubelet", metrics_path="/metrics"} 0x3 1x176

@@ -67,6 +67,9 @@ func (s *apiServices) Watch(_ context.Context, opts meta.ListOptions) (watch.Int
 	}
 	s.only(opts)
 	w := watch.NewRaceFreeFake()
+	if s.object != nil && opts.ResourceVersion != strconv.Itoa(s.version) { // It has changed since the list.
+		w.Modify(s.object.DeepCopy())
+	}
 	s.watches = append(s.watches, w)
 	return w, nil
 }

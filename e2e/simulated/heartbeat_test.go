@@ -45,7 +45,8 @@ func TestHeartbeatLastsWhileAnAggregatorEvaluates(t *testing.T) {
 		expectBeats("after the outage", time.Minute)
 	}, func(c *churn) {
 		url := c.serveReceiver(9095, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { last.Store(time.Now().Unix()) }))
-		if err := os.WriteFile(file, []byte("heartbeat+"+url), 0o600); err != nil {
+		receiver := c.serveReceiver(9094, new(alertLog))
+		if err := os.WriteFile(file, []byte(receiver+"\nheartbeat+"+url), 0o600); err != nil {
 			c.t.Fatal(err)
 		}
 		c.flags = append(c.flags, "--notify-file="+file)

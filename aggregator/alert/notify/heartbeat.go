@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -72,10 +73,14 @@ func (h *heartbeats) beat(ctx context.Context, evaluating func() error) {
 	h.report.Store(rep)
 }
 
-// checkDelivery returns an error if a destination has been failing for maxFailure.
+// checkDelivery returns an error if there is no destination, or one has been failing for maxFailure.
 func (h *heartbeats) checkDelivery() (err error) {
+	destinations := h.destinations()
+	if len(destinations) == 0 {
+		err = errors.New("there is no receiver or Alertmanager for alerts")
+	}
 	failingSince := map[string]time.Time{}
-	for _, d := range h.destinations() {
+	for _, d := range destinations {
 		if d.Error == "" {
 			continue
 		}

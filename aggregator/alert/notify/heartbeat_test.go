@@ -146,8 +146,8 @@ func TestHeartbeat(t *testing.T) {
 	}
 }
 
-func TestHeartbeatAsOnlyLine(t *testing.T) {
-	withHeartbeat(t, beatURL, func(b *beating) { b.expectBeats(20, 20, firing("shop", "a")) })
+func TestNoHeartbeatWithoutAReceiver(t *testing.T) {
+	withHeartbeat(t, beatURL, func(b *beating) { b.expectBeats(20, 0, firing("shop", "a")) })
 }
 
 func TestTestMessageSendsOneHeartbeat(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"time"
 )
@@ -39,12 +40,17 @@ func NewAuthority(name string, from, to time.Time) (*Authority, error) {
 }
 
 // NewAnchor creates a CA for clients that are not members. It signs other CAs with [Authority.CrossSign]. A chain
-// that ends in it is valid only for servers.
+// that ends in it is valid only for the servers of Services, whose names end in ".svc".
 func NewAnchor(name string, from, to time.Time) (*Authority, error) {
 	c := caTemplate(name, from, to)
 	c.MaxPathLen = 1
 	c.MaxPathLenZero = false
 	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	c.PermittedDNSDomains = []string{"svc"}
+	c.ExcludedIPRanges = []*net.IPNet{
+		{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)},
+		{IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)},
+	}
 	return selfSigned(c)
 }
 

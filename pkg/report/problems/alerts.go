@@ -36,7 +36,7 @@ func (a *Firing) detail() string {
 		text = a.Name + " is firing."
 	}
 	if a.Kept {
-		return "No longer the case, but the alert has not resolved yet: " + text
+		return "Not seen in the last evaluation, but not resolved yet: " + text
 	}
 	return text
 }
@@ -173,7 +173,7 @@ func (f *Facts) problemOf(a Firing) Problem {
 		Type: Alert, Severity: Warning, Kind: a.Object.Kind, Namespace: a.Object.Namespace, Name: a.Object.Name, Container: a.Container,
 		Since: a.Since, Count: 1, Detail: a.detail(),
 	}
-	if a.Critical && !a.Kept {
+	if a.Critical {
 		p.Severity = Critical
 	}
 	if o := f.Pods[Name{p.Namespace, p.Name}]; o != nil && p.Kind == state.KindPod {

@@ -71,7 +71,7 @@ func TestEntriesOfAlerts(t *testing.T) {
 			[]string{`warning 2: SiteDown is firing for instance="a".`},
 		},
 		"no labels either": {[]Firing{{Name: "SiteDown"}}, []string{"warning 1: SiteDown is firing."}},
-		"kept":             {[]Firing{kept}, []string{"warning 1: No longer the case, but the alert has not resolved yet: Site a is down."}},
+		"kept":             {[]Firing{kept}, []string{"critical 1: Not seen in the last evaluation, but not resolved yet: Site a is down."}},
 		"only one is kept": {
 			[]Firing{kept, {Name: "SiteDown", Critical: true, Text: "Site b is down."}},
 			[]string{"critical 2: Site b is down."},

@@ -70,7 +70,11 @@ func expand(t *testing.T, name string) string {
 			return constant.StringVal(result.Value), nil
 		},
 		"flagDuration": flagDuration,
-		"setting":      func(folder, name string) string { return manifestSetting(t, folder, name) },
+		"setting": func(folder, name string) string {
+			values := manifestSettings(t, folder, name)
+			return values[len(values)-1]
+		},
+		"firstSetting": func(folder, name string) string { return manifestSettings(t, folder, name)[0] },
 	}
 	parsed, err := template.New(name).Funcs(functions).ParseFiles("testdata/" + name)
 	if err != nil {
@@ -96,19 +100,19 @@ func flagDuration(name string) (string, error) {
 	return "", fmt.Errorf("there is no flag %s", name)
 }
 
-// manifestSetting returns the last value that a file or folder in manifests gives to a flag or a field.
-func manifestSetting(t *testing.T, folder, name string) (value string) {
+// manifestSettings returns the values that a file or folder in manifests gives to a flag or a field, in their order.
+func manifestSettings(t *testing.T, folder, name string) (values []string) {
 	t.Helper()
 	setting := regexp.MustCompile(regexp.QuoteMeta(name) + `(?:=|: )(\w+)`)
 	walk(t, "manifests/"+folder, ".yaml", func(path string) {
 		for _, m := range setting.FindAllStringSubmatch(readText(t, path), -1) {
-			value = m[1]
+			values = append(values, m[1])
 		}
 	})
-	if value == "" {
-		t.Errorf("manifests/%s does not set %s", folder, name)
+	if len(values) == 0 {
+		t.Fatalf("manifests/%s does not set %s", folder, name)
 	}
-	return value
+	return values
 }
 
 // formatNumber separates the thousands of a number with five digits or more.

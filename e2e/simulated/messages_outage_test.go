@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +18,17 @@ func (a *aggregator) listsAlert(pod string) bool {
 	return strings.Contains(w.Body.String(), fmt.Sprintf(`"pod":%q`, pod))
 }
 
+// wantStrictResult fails unless a strict query has a result at each aggregator.
+func (c *churn) wantStrictResult(query string) {
+	for _, a := range c.all {
+		if body := a.respond("/strict/api/v1/query?query=" + url.QueryEscape(query)).Body.String(); !strings.Contains(body, `"value"`) {
+			c.t.Errorf("at %d s, %s returns %s", c.second(), a.name, body)
+		}
+	}
+}
+
 // Two alerts end just after the API server has gone down, so both ConfigMaps still have them as firing when the
-// restarted aggregator reads them. One alert fires again after the outage.
+// restarted aggregator reads them. One alert fires again after the outage. Strict queries work a minute after it.
 func TestRestartDuringOutageOfAPIServer(t *testing.T) {
 	t.Parallel()
 	withRule(t, "keep_firing_for: 2m", func(c *churn, direct *webhook, routed *alertmanager) {
@@ -39,8 +49,12 @@ func TestRestartDuringOutageOfAPIServer(t *testing.T) {
 		c.all[0].start()
 		c.advance(13*60 + 31)
 		c.setAPIDown(false)
-		for at := c.second() + 25; at < 15*60; at += 5 {
+		returned := c.second()
+		for at := returned + 25; at < 15*60; at += 5 {
 			c.advance(at)
+			if at >= returned+60 {
+				c.wantStrictResult("count(kube_node_info) and count(node_memory_working_set_bytes)")
+			}
 			if c.all[0].listsAlert("gone") {
 				c.t.Errorf("at %d s, the restarted aggregator lists a resolved alert", at)
 				break

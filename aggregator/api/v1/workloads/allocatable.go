@@ -1,7 +1,6 @@
 package workloads
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -23,8 +22,11 @@ func (s *Source) pastAllocatable(ctx context.Context, at int64, timeout time.Dur
 	byNode := map[string]apiv1.Amounts{}
 	covered, err := s.Fleet.States(ctx, states.Query{Filter: f, Whole: true}, timeout, func(_ string, b []byte) error {
 		var log state.Log
-		if err := cmp.Or(json.Unmarshal(b, &log), log.Validate()); err != nil {
+		if err := json.Unmarshal(b, &log); err != nil {
 			return fmt.Errorf("decode the log: %w", err)
+		}
+		if err := log.Validate(); err != nil {
+			return fmt.Errorf("validate the log: %w", err)
 		}
 		for i := range log.Histories {
 			if h := &log.Histories[i]; h.Kind == state.KindNode && h.Ended() == 0 {

@@ -104,11 +104,13 @@ const (
 type Prospect int
 
 const (
-	// NeedsChange means that a user must change the rule or Rollcall's settings.
+	// NeedsChange means that a user must change the rule, or where it is.
 	NeedsChange Prospect = iota
+	// NeedsSource means that the rule lacks only sources that are off.
+	NeedsSource
 	// NeedsWatch means that the rule lacks only kinds that are not watched.
 	NeedsWatch
-	// NeedsSeries means that only other namespaces have had the rule's series so far. They may be counters that its own
+	// NeedsSeries means that only other teams have had the rule's series so far. They may be counters that its own
 	// targets have yet to report, and the rule is evaluated as soon as they do.
 	NeedsSeries
 )

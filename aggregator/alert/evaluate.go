@@ -191,6 +191,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	covered, queryTime := &result.Result.Coverage, j.at.Add(-j.group.Offset)
 	if off := sourcesOff(covered, queryTime); len(off) > 0 && (len(samples) == 0 || j.needs.absence) {
 		j.unavailable(off)
+		j.status.Prospect = NeedsSource
 		return
 	}
 	x := &expander{ctx: expanding, cfg: &m.cfg, tracker: &j.tracker, at: j.at, run: func(ctx context.Context, text string) (prom.Vector, error) {

@@ -27,8 +27,6 @@ type probe struct {
 	exact bool
 	// bareName is the metric's name if the selector has no other matcher, and otherwise empty.
 	bareName string
-	// namesTarget is set if it needs one of [reach.TargetLabels].
-	namesTarget bool
 	// exported is set if it needs [reach.ExportedNamespace]. It is then about others unless the namespace has such series.
 	exported bool
 }
@@ -53,7 +51,6 @@ func probeOf(namespace string, ms model.Matchers) (probe, bool) {
 	}
 	slices.Sort(texts)
 	p.matchers = strings.Join(texts, ",")
-	p.namesTarget = slices.ContainsFunc(reach.TargetLabels(), func(name string) bool { return !ms.Match(name, "") })
 	isInexact := func(m *labels.Matcher) bool { return m.Type != labels.MatchEqual }
 	p.exact = len(kept) == len(ms) && !slices.ContainsFunc(ms, isInexact)
 	if len(ms) == 1 {

@@ -69,10 +69,10 @@ func (p *prober) hidden(probes []probe) (found []probe) {
 	return found
 }
 
-// mayAppear reports whether a probe's own namespace may still get the series that are hidden from it. That is ruled out
-// only if the probe names a target of a shared namespace, because teams run the same applications under the same jobs.
+// mayAppear reports whether the probes' own namespace may still get the series that are hidden from it. Teams run the same
+// applications, so that is ruled out only for the series of a shared namespace.
 func (p *prober) mayAppear(probes []probe) bool {
-	return slices.ContainsFunc(p.hidden(probes), func(one probe) bool { return !one.namesTarget || !p.findings[one].foreign })
+	return !slices.ContainsFunc(p.hidden(probes), func(one probe) bool { return p.findings[one].foreign })
 }
 
 // hint names those of some probes whose series have been found nowhere. Another team may have those of an inexact one.

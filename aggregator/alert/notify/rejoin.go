@@ -138,6 +138,9 @@ func (l *ledger) rejoinOutbox(ours, base *ledger) {
 
 // doubtOverdue puts the firing alerts in doubt whose confirmation is overdue. An aggregator that has since
 // died may have reported their ends without the store.
+//
+// If all aggregators die in an outage and start only after it, they cannot detect it. An alert that ended in the outage and
+// fires again at their start then has to wait for its reminder.
 func (l *ledger) doubtOverdue(now time.Time) {
 	for _, g := range l.Groups {
 		for id, r := range g.Firing {

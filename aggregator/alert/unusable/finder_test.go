@@ -44,6 +44,7 @@ func refusal(namespace, name, reason string) discovery.Refusal {
 func TestRules(t *testing.T) {
 	dead := alert.RuleStatus{Health: alert.Unavailable}
 	unwatched := alert.RuleStatus{Health: alert.Unavailable, Prospect: alert.NeedsWatch}
+	sourceOff := alert.RuleStatus{Health: alert.Unavailable, Prospect: alert.NeedsSource}
 	ofStack := func(name, confinedTo string) func(*alert.GroupStatus) {
 		return func(g *alert.GroupStatus) {
 			g.OfStack = true
@@ -68,6 +69,8 @@ func TestRules(t *testing.T) {
 		"another watch fails":          {rule: dead, watchFails: true, want: "ops/web=2"},
 		"a built-in rule":              {rule: dead, change: func(g *alert.GroupStatus) { g.Source = rule.FromBuiltin }},
 		"the stack's rule":             {rule: dead, change: ofStack("node-exporter", "")},
+		"the stack's source is off":    {rule: sourceOff, change: ofStack("node-exporter", ""), want: "ops/web=2"},
+		"the stack lacks a kind":       {rule: unwatched, change: ofStack("kubernetes-apps", ""), want: "ops/web=2"},
 		"the stack is not trusted":     {rule: dead, change: ofStack("node-exporter", "ops"), want: "ops/web=2"},
 		"a rule in the stack's values": {rule: dead, change: ofStack("shop", ""), want: "ops/web=2"},
 		"a namesake of the stack's":    {rule: dead, change: func(g *alert.GroupStatus) { g.Name = "node-exporter" }, want: "ops/web=2"},

@@ -19,7 +19,7 @@ func ofRules(groups []alert.GroupStatus, watchFails bool) (all []finding) {
 	positions := map[state.Ref]int{}
 	for i := range groups {
 		g := &groups[i]
-		if g.Source == rule.FromBuiltin || isAboutReplaced(g) {
+		if g.Source == rule.FromBuiltin {
 			continue
 		}
 		object := objectOf(g)
@@ -29,8 +29,13 @@ func ofRules(groups []alert.GroupStatus, watchFails bool) (all []finding) {
 			positions[object] = at
 			all = append(all, finding{object: object})
 		}
+		ofReplaced := isAboutReplaced(g)
 		for j := range g.Rules {
-			all[at].addRule(&g.Rules[j], watchFails)
+			r := &g.Rules[j]
+			isIntended := ofReplaced && r.Health == alert.Unavailable && r.Prospect == alert.NeedsChange
+			if !isIntended {
+				all[at].addRule(r, watchFails)
+			}
 		}
 	}
 	return all

@@ -107,8 +107,6 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	}, log, a.reg)
 	if a.mayInherit() {
 		a.inheritUntil = a.started.Add(handoverTimeout)
-	} else if a.enrol != nil { // A handover must wait for enrolment, whose response names the predecessor.
-		a.enrol.Resume()
 	}
 	a.sampler = sampler.New(sampler.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Namespaces: cfg.Namespaces,

@@ -46,7 +46,7 @@ func (a *Agent) inherit(ctx context.Context) {
 	if a.awaitIdentity(limited) != nil {
 		return
 	}
-	from := a.enrol.Predecessor()
+	from := a.enrol.Predecessor(limited)
 	if !from.IsValid() || from.Addr() == a.address() {
 		return
 	}

@@ -18,10 +18,10 @@ import (
 // cacheFile holds the certificate and its key as PEM, in [Config.CacheDir].
 const cacheFile = "agent.pem"
 
-// Resume continues with the key and the certificate of the pod's previous process, if there are any. Enrolment needs the
+// resume continues with the key and the certificate of the pod's previous process, if there are any. Enrolment needs the
 // API server, so an agent that restarts during an outage would otherwise be unreachable until that ends. The client
-// still requests a new certificate at once. Resume must precede [Client.Run].
-func (c *Client) Resume() {
+// still requests a new certificate at once.
+func (c *Client) resume() {
 	if c.cfg.CacheDir == "" {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,5 +71,22 @@ func TestCacheIsPrivateAndOptional(t *testing.T) {
 	}
 	if _, err := os.Stat(cfg.CacheDir); err == nil {
 		t.Error("the key was written to a directory that the pod does not provide")
+	}
+}
+
+// An agent that has crashed during a handover must be able to repeat it.
+func TestPredecessorAfterARestart(t *testing.T) {
+	p := newPlace(t)
+	if err := p.c.renewIfDue(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	p.start(t, self, p.c.cfg)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { p.c.Run(t.Context()) })
+
+	<-p.id.Ready()
+	if at := p.c.Predecessor(t.Context()); at.Port() != 2 {
+		t.Errorf("got the predecessor %v, want the one in the second response", at)
 	}
 }

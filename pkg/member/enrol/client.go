@@ -19,6 +19,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -59,16 +60,17 @@ type Client struct {
 	failure atomic.Pointer[error] // of the last attempt
 	logged  time.Time             // when a continuing failure was last logged
 
-	predecessor atomic.Pointer[netip.AddrPort] // nil until there is a certificate
+	predecessor atomic.Pointer[netip.AddrPort] // nil until an aggregator has issued a certificate
+	attempted   chan struct{}                  // closed when the first attempt has ended
 }
 
-// NewClient returns a Client with a new key. It registers metrics with reg.
+// NewClient returns a Client with the cached certificate, or else with a new key. It registers metrics with reg.
 func NewClient(cfg Config, id *identity.Source, log *slog.Logger, reg prometheus.Registerer) (*Client, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("enrol: %w", err)
 	}
-	c := &Client{cfg: cfg, id: id, key: key, log: log, attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
+	c := &Client{cfg: cfg, id: id, key: key, log: log, attempted: make(chan struct{}), attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_enrolment_attempts_total",
 		Help: "Attempts of this agent to get a certificate, by result.",
 	}, []string{"result"})}
@@ -76,6 +78,7 @@ func NewClient(cfg Config, id *identity.Source, log *slog.Logger, reg prometheus
 		c.attempts.WithLabelValues(result)
 	}
 	reg.MustRegister(c.attempts)
+	c.resume()
 	return c, nil
 }
 
@@ -83,8 +86,10 @@ func NewClient(cfg Config, id *identity.Source, log *slog.Logger, reg prometheus
 // the certificate's lifetime, or at once if the trusted CAs no longer validate it. It
 // retries after failures, and logs them at most once a minute.
 func (c *Client) Run(ctx context.Context) {
+	attempted := sync.OnceFunc(func() { close(c.attempted) })
 	for retry := firstRetry; ; {
 		err := c.renewIfDue(ctx)
+		attempted()
 		if ctx.Err() != nil {
 			return
 		}
@@ -112,9 +117,14 @@ func (c *Client) Err() error {
 	return nil
 }
 
-// Predecessor returns the address of the agent that ran on this node when this one got
-// its first certificate. The address is invalid if the aggregator reported none.
-func (c *Client) Predecessor() netip.AddrPort {
+// Predecessor returns the address of the agent that ran on this node when this process got
+// its first certificate. The address is invalid if no aggregator has reported one. A cached
+// certificate comes without it, so Predecessor waits for the first attempt, or until ctx ends.
+func (c *Client) Predecessor(ctx context.Context) netip.AddrPort {
+	select {
+	case <-c.attempted:
+	case <-ctx.Done():
+	}
 	if p := c.predecessor.Load(); p != nil {
 		return *p
 	}

@@ -114,7 +114,6 @@ func (p *place) start(t *testing.T, agent identity.Peer, cfg Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.c.Resume()
 }
 
 func (p *place) write(t *testing.T, name, text string) {
@@ -171,7 +170,8 @@ func TestRenewal(t *testing.T) {
 	}
 	keep(1)
 	keep(1)
-	if at := p.c.Predecessor(); at.Port() != 1 {
+	close(p.c.attempted)
+	if at := p.c.Predecessor(t.Context()); at.Port() != 1 {
 		t.Errorf("the agent before this one is at %v", at)
 	}
 	if left := time.Until(p.c.renew); left > Lifetime*2/3 || left < Lifetime*2/3-time.Minute {
@@ -180,7 +180,7 @@ func TestRenewal(t *testing.T) {
 	first := p.c.current
 	p.c.renew = time.Now().Add(-time.Second)
 	keep(2)
-	if at := p.c.Predecessor(); at.Port() != 1 {
+	if at := p.c.Predecessor(t.Context()); at.Port() != 1 {
 		t.Errorf("the agent before this one is at %v by the second answer", at)
 	}
 	if p.c.current == first {

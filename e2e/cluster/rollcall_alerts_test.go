@@ -58,7 +58,7 @@ func TestAlerts(t *testing.T) {
 	d.kubectl(nil, "taint", "node", d.doomed.Name, "doomed=true:NoSchedule")
 	d.kubectl(nil, "label", "node", d.doomed.Name, "doomed=true")
 	d.helmUpgrade("--install --create-namespace --set image.registry=rollcall.test,image.tag=" + oldTag +
-		" --set alerts.prometheusRules=true,customMetrics.enabled=true --values " + d.shortenAlerts() +
+		" --set alerts.prometheusRules=true,metricsApi.enabled=true,customMetrics.enabled=true --values " + d.shortenAlerts() +
 		" --set 'alerts.alertmanagers={" + d.startAlertmanager(routed) + "}'")
 	d.enableAlerts(direct)
 
@@ -277,6 +277,12 @@ func (d *drill) killAggregators(count int) {
 	})
 }
 
+// isAboutSeesNodes reports whether a notice is the alert that follows after 15 minutes, because that rule is not evaluated.
+func (n notice) isAboutSeesNodes() bool {
+	isOfRule := n.name() == "RollcallRulesNotEvaluated" && strings.Contains(n.Annotations["description"], seesNodes)
+	return isOfRule && n.Labels["namespace"] == "shop" && n.Status == firing
+}
+
 // checkMessages checks all messages of the test.
 func (d *drill) checkMessages() {
 	for _, w := range d.hooks {
@@ -311,7 +317,8 @@ func (d *drill) checkMessages() {
 			alwaysFiring := n.name() == watchdog && n.Status == firing
 			// The stuck rollout causes this one, too, if it lasts for 12 minutes.
 			unschedulable := n.name() == "PodsUnschedulable" && n.Labels["namespace"] == "shop"
-			if !alwaysFiring && !unschedulable && !slices.Contains(caused, n.name()) {
+			isCaused := slices.Contains(caused, n.name()) || n.isAboutSeesNodes()
+			if !alwaysFiring && !unschedulable && !isCaused {
 				d.Errorf("%s: no incident explains %v: %v", w.name, n.Labels, n.Annotations)
 			}
 		}

@@ -139,7 +139,7 @@ func (d *drill) checkMessagesOfOutage() {
 			if n.name() == queueIsLong && n.Labels["pod"] != "queue" {
 				d.Errorf("%s: %v lacks its subject", w.name, n.Labels)
 			}
-			if want[n.name()] == nil {
+			if want[n.name()] == nil && !n.isAboutSeesNodes() {
 				d.Errorf("%s: the outage does not explain that %v is %s: %v", w.name, n.Labels, n.Status, n.Annotations)
 			}
 		}

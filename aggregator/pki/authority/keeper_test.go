@@ -1,11 +1,13 @@
 package authority
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"log/slog"
 	"net"
 	"strings"
@@ -247,6 +249,22 @@ func TestTrouble(t *testing.T) {
 				t.Error("overwrote what it could not read")
 			}
 		})
+	}
+}
+
+func TestKeysOutlastAnAPIServerThatHangs(t *testing.T) {
+	s := newStore()
+	k := looked(t, s, "aggregator-1")
+	before, _ := k.Published()
+	s.hangs = true
+	if err := k.reconcile(t.Context(), time.Now()); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got the error %v, want the timeout", err)
+	}
+	if after, _ := k.Published(); after != before {
+		t.Errorf("the CAs have changed to %q", after)
+	}
+	if _, err := k.GossipKeys(); err != nil {
+		t.Error(err)
 	}
 }
 

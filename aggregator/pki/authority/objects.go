@@ -52,7 +52,7 @@ func update(ctx context.Context, secrets Secrets, name, key string, change func(
 func updateData(ctx context.Context, secrets Secrets, name string, change func(data map[string][]byte) error, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+	return retryOnConflict(func() error {
 		s, err := secrets.Get(ctx, name, meta.GetOptions{})
 		if err != nil {
 			return withManifestHint(err)
@@ -84,7 +84,7 @@ func (k *Keeper) publish(ctx context.Context, all cas) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+	return retryOnConflict(func() error {
 		c, err := k.cfg.ConfigMaps.Get(ctx, TrustConfigMap, meta.GetOptions{})
 		if err != nil {
 			return withManifestHint(err)
@@ -102,6 +102,16 @@ func (k *Keeper) publish(ctx context.Context, all cas) error {
 		}
 		return err
 	})
+}
+
+// retryOnConflict repeats an attempt a few times while it has a conflict, and returns the error of the last one.
+func retryOnConflict(attempt func() error) (err error) {
+	// Client-go's own result is nil if the attempt has timed out.
+	_ = retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		err = attempt()
+		return err
+	})
+	return err
 }
 
 func withManifestHint(err error) error {

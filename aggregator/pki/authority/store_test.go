@@ -3,6 +3,7 @@ package authority
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"sync"
 	"time"
@@ -21,6 +22,7 @@ type store struct {
 	configMaps map[string]*core.ConfigMap
 	version    int
 	down       bool
+	hangs      bool
 	skew       time.Duration // of the clock of whoever asks
 	// meanwhile runs, once, between a Get and the Update after it.
 	meanwhile func()
@@ -46,6 +48,9 @@ func get[T any, P interface {
 	defer s.mu.Unlock()
 	if s.down {
 		return nil, errDown
+	}
+	if s.hangs {
+		return nil, fmt.Errorf("no response: %w", context.DeadlineExceeded)
 	}
 	o, ok := objects[name]
 	if !ok {

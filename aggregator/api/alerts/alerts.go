@@ -126,13 +126,14 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 			continue
 		}
 		counts.Firing++
-		if s.Index.Find(a.Labels, a.Annotations) != nil {
+		isSilenced := s.Index.Find(a.Labels, a.Annotations) != nil
+		if isSilenced {
 			counts.Silenced++
 		}
 		firing = append(firing, problems.Firing{
 			Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
 			Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
-			Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "",
+			Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Silenced: isSilenced,
 		})
 	}
 	for _, g := range s.Manager.Groups(visible) {

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,22 @@ type Firing struct {
 	Labels string
 	// Kept is set if the alert fires only because of keep_firing_for.
 	Kept bool
+	// Silenced is set if a silence covers the alert.
+	Silenced bool
+}
+
+// byRelevance orders alerts so that an entry describes one that needs attention, if it has any.
+func byRelevance(a, b Firing) int {
+	rank := func(f Firing) int {
+		switch {
+		case f.Silenced:
+			return 2
+		case f.Kept:
+			return 1
+		}
+		return 0
+	}
+	return cmp.Compare(rank(a), rank(b))
 }
 
 // detail describes an alert.
@@ -35,7 +52,10 @@ func (a *Firing) detail() string {
 	default:
 		text = a.Name + " is firing."
 	}
-	if a.Kept {
+	switch {
+	case a.Silenced:
+		return "Silenced: " + text
+	case a.Kept:
 		return "Not seen in the last evaluation, but not resolved yet: " + text
 	}
 	return text
@@ -99,9 +119,9 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 		}
 	}
 	added := map[Name]int{}
-	for _, a := range keptLast(f.Alerts) {
+	for _, a := range slices.SortedStableFunc(slices.Values(f.Alerts), byRelevance) {
 		p := f.problemOf(a)
-		if !selects(p) || f.nodeHasReturned(a) {
+		if !selects(p) || f.nodeHasReturned(a) || f.apiServerHasReturned(a) {
 			continue
 		}
 		candidates := entries[ownerOf(p)]
@@ -125,17 +145,9 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 	return listed
 }
 
-// keptLast moves the kept alerts to the end, so that an entry describes an alert whose condition holds.
-func keptLast(all []Firing) []Firing {
-	var holding, kept []Firing
-	for _, a := range all {
-		if a.Kept {
-			kept = append(kept, a)
-		} else {
-			holding = append(holding, a)
-		}
-	}
-	return append(holding, kept...)
+// apiServerHasReturned reports whether an alert is about an outage of the API server that has ended.
+func (f *Facts) apiServerHasReturned(a Firing) bool {
+	return a.Name == "APIServerDown" && a.Kept && f.APIServer.UnreachableSince == 0
 }
 
 // notReadyAlerts has the built-in alert about a node that is not ready, and its twins.

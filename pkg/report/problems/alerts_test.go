@@ -62,6 +62,7 @@ func TestEntriesOfAlerts(t *testing.T) {
 		return Firing{Name: "NodeNotReady", Critical: true, Object: state.Ref{Kind: state.KindNode, Name: node}, Since: now - 600, Text: "It is not ready."}
 	}
 	kept := Firing{Name: "SiteDown", Critical: true, Text: "Site a is down.", Kept: true}
+	silenced := Firing{Name: "SiteDown", Text: "Site a is down.", Silenced: true}
 	for name, c := range map[string]struct {
 		alerts []Firing
 		want   []string
@@ -76,6 +77,12 @@ func TestEntriesOfAlerts(t *testing.T) {
 			[]Firing{kept, {Name: "SiteDown", Critical: true, Text: "Site b is down."}},
 			[]string{"critical 2: Site b is down."},
 		},
+		"silenced": {[]Firing{silenced}, []string{"warning 1: Silenced: Site a is down."}},
+		"only one is silenced": {
+			[]Firing{silenced, {Name: "SiteDown", Text: "Site b is down."}},
+			[]string{"warning 2: Site b is down."},
+		},
+		"the API server has returned": {[]Firing{{Name: "APIServerDown", Critical: true, Kept: true}}, nil},
 		"the node has returned":       {[]Firing{notReady("returned")}, nil},
 		"the node's state is too old": {[]Firing{notReady("outdated")}, []string{"critical 1: It is not ready."}},
 		"the node is unknown":         {[]Firing{notReady("unknown")}, []string{"critical 1: It is not ready."}},

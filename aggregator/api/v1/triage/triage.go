@@ -121,8 +121,18 @@ func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.L
 	return found.list, r.covered, err
 }
 
+// skip records that some checks are incomplete. Checks with the same reason share an entry.
 func (r *run) skip(why string, types ...problems.Type) {
-	r.unchecked = append(r.unchecked, problems.Unchecked{Types: types, Why: why})
+	i := slices.IndexFunc(r.unchecked, func(u problems.Unchecked) bool { return u.Why == why })
+	if i < 0 {
+		r.unchecked = append(r.unchecked, problems.Unchecked{Types: slices.Clone(types), Why: why})
+		return
+	}
+	for _, t := range types {
+		if !slices.Contains(r.unchecked[i].Types, t) {
+			r.unchecked[i].Types = append(r.unchecked[i].Types, t)
+		}
+	}
 }
 
 func (r *run) authorize(ctx context.Context) (err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -254,5 +255,19 @@ func BenchmarkSelect(b *testing.B) {
 		if got := report(b.Context(), s, ""); !slices.Contains(strings.Split(got, ", "), "near_memory_limit shop-0") {
 			b.Fatal(got)
 		}
+	}
+}
+
+func TestChecksWithOneReasonShareAnEntry(t *testing.T) {
+	var r run
+	r.skip("Pods are not watched", problems.CrashLoop)
+	r.skip("Nodes are not watched", problems.NodeNotReady)
+	r.skip("Pods are not watched", problems.CrashLoop, problems.OOMKill)
+	want := []problems.Unchecked{
+		{Types: []problems.Type{problems.CrashLoop, problems.OOMKill}, Why: "Pods are not watched"},
+		{Types: []problems.Type{problems.NodeNotReady}, Why: "Nodes are not watched"},
+	}
+	if !reflect.DeepEqual(r.unchecked, want) {
+		t.Errorf("got %v, want %v", r.unchecked, want)
 	}
 }

@@ -63,6 +63,9 @@ func (s store) report(failed *watcher.Failure) {
 		s.loader.ReplaceObjects(nil)
 		s.loader.SetWatchError(nil)
 	default:
+		if apierrors.IsForbidden(failed.Err) { // A right does not arrive by waiting.
+			s.loader.StopWaiting()
+		}
 		s.loader.SetWatchError(fmt.Errorf("%s: %w.%s", failed.Verb, failed.Err, failed.Hint("prometheusrules.monitoring.coreos.com")))
 	}
 }

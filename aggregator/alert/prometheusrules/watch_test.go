@@ -132,6 +132,10 @@ func TestWatch(t *testing.T) {
 			}
 		}
 
+		synctest.Wait()
+		if err := loader.Ready(); err != nil {
+			t.Errorf("without the right, readiness waits: %v", err)
+		}
 		refuse(http.StatusForbidden)
 		expect("without the right", "", "Grant this aggregator", false)
 		refuse(http.StatusNotFound)

@@ -49,6 +49,7 @@ func (f *files) read(paths []string, log *slog.Logger) (result set) {
 			names, known = f.listed[path]
 			result.add(path, "", version{loaded: known, err: listErr})
 			if !known {
+				result.unloaded = append(result.unloaded, unknownRules()...)
 				result.incomplete = true
 				continue
 			}
@@ -63,7 +64,8 @@ func (f *files) read(paths []string, log *slog.Logger) (result set) {
 				current = current.reread(File{Name: name, Listed: !slices.Contains(paths, name)}, log)
 			}
 			if total.plus(current.size).exceeds(totalLimit()) {
-				current = file{version: version{err: fmt.Errorf("all files together exceed the limit of %v", totalLimit())}}
+				current = file{version: current.refused(fmt.Errorf("all files together exceed the limit of %v", totalLimit()))}
+				current.unloaded = onlyNames(current.unloaded)
 			}
 			next.byName[name], total = current, total.plus(current.size)
 			result.add(name, "", current.version)
@@ -79,7 +81,11 @@ func (f *files) read(paths []string, log *slog.Logger) (result set) {
 func (f file) reread(source File, log *slog.Logger) file {
 	content, err := source.Read()
 	if err != nil {
-		return f.failed(source, err, log)
+		next := f.failed(source, err, log)
+		if !next.loaded {
+			next.unloaded = unknownRules()
+		}
+		return next
 	}
 	sum := sha256.Sum256(content)
 	if sum == f.sum {
@@ -93,6 +99,12 @@ func (f file) reread(source File, log *slog.Logger) file {
 	next := file{version: f.updated(groups, nil), omitted: parsed.Omitted}
 	if err != nil {
 		next = f.failed(source, err, log)
+	}
+	if next.err != nil {
+		next.unloaded = unloadedIn(plainText(content), next.groups)
+	}
+	if next.err != nil && len(content) > MaxFileBytes { // The rest was not read.
+		next.unloaded = unknownRules()
 	}
 	next.sum = sum
 	return next

@@ -2,6 +2,7 @@ package rule
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -15,6 +16,9 @@ import (
 
 // reloadEvery is how often files are read. The kubelet takes up to a minute to update a mounted ConfigMap.
 const reloadEvery = 10 * time.Second
+
+// maxListWait is how long readiness waits for the first list of objects. Results then report the rules as missing.
+const maxListWait = time.Minute
 
 // Config selects the sources of rules.
 type Config struct {
@@ -58,6 +62,8 @@ type version struct {
 	loaded bool
 	// err is the problem of the current content, or nil.
 	err error
+	// unloaded has the recording rules of the current content that groups lacks, without their namespace.
+	unloaded []Unloaded
 }
 
 // updated returns the version after new content was parsed.
@@ -82,11 +88,16 @@ func guarded(log *slog.Logger, origin string, parse func() ([]Group, error)) (gr
 type set struct {
 	groups     []Group
 	errors     []Error
+	unloaded   []Unloaded
 	incomplete bool
 }
 
 func (s *set) add(origin, namespace string, v version) {
 	s.groups = append(s.groups, v.groups...)
+	for _, u := range v.unloaded {
+		u.Namespace = namespace
+		s.unloaded = append(s.unloaded, u)
+	}
 	if v.err != nil {
 		s.errors = append(s.errors, Error{Origin: origin, Namespace: namespace, Stale: v.loaded, Err: v.err})
 	}
@@ -101,13 +112,22 @@ type Loader struct {
 	files   files   // Only Run uses it after NewLoader.
 	objects objects // has its own lock, so that parsing does not block readers
 
+	// publishing orders the changes, and guards observer. It is locked before mu.
+	publishing sync.Mutex
+	observer   func([]Group, []Unloaded)
+
 	mu                     sync.Mutex
 	fromFiles, fromObjects set
+	// waitsUntil is the end of the wait for the first list of objects.
+	waitsUntil time.Time
 }
 
 // NewLoader returns a Loader that has read the files once.
 func NewLoader(cfg Config, log *slog.Logger) *Loader {
-	l := &Loader{cfg: cfg, log: log, fromObjects: set{incomplete: cfg.Objects}}
+	l := &Loader{cfg: cfg, log: log, waitsUntil: time.Now().Add(maxListWait)}
+	if cfg.Objects {
+		l.fromObjects = l.admitObjects()
+	}
 	if cfg.Builtin {
 		groups := Builtin()
 		if cfg.Scrapes {
@@ -132,8 +152,30 @@ func (l *Loader) Run(ctx context.Context) error {
 	return nil
 }
 
+// Observe sets the function that receives all groups, and the recording rules that they lack. It is called at once, and
+// before the other methods report a change. It must not change the loader.
+func (l *Loader) Observe(observer func([]Group, []Unloaded)) {
+	l.publishing.Lock()
+	defer l.publishing.Unlock()
+	l.observer = observer
+	l.notify(l.fromFiles, l.fromObjects)
+}
+
+func (l *Loader) notify(files, objects set) {
+	if l.observer != nil {
+		l.observer(slices.Concat(l.builtin, files.groups, objects.groups), slices.Concat(files.unloaded, objects.unloaded))
+	}
+}
+
 // publish replaces the set of one source, and logs its new errors.
 func (l *Loader) publish(current *set, next set) {
+	l.publishing.Lock()
+	defer l.publishing.Unlock()
+	if current == &l.fromFiles {
+		l.notify(next, l.fromObjects)
+	} else {
+		l.notify(l.fromFiles, next)
+	}
 	l.mu.Lock()
 	before := *current
 	*current = next
@@ -171,6 +213,23 @@ func (l *Loader) Complete() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.fromFiles.incomplete && !l.fromObjects.incomplete
+}
+
+// Ready returns an error while the first list of objects is awaited. Once it has returned nil, it always does.
+func (l *Loader) Ready() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.fromObjects.incomplete && time.Now().Before(l.waitsUntil) {
+		return errors.New("the API server has not listed the PrometheusRules yet")
+	}
+	return nil
+}
+
+// StopWaiting makes the loader ready without the objects.
+func (l *Loader) StopWaiting() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waitsUntil = time.Time{}
 }
 
 // HasCurrentObjects reports whether the objects have been listed, and their watch works. It is true if none are watched.

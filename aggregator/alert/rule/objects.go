@@ -109,6 +109,9 @@ func (l *Loader) parseObject(o Object, before *object) *object {
 		groups[i].OfStack = o.OfStack
 	}
 	next.version = next.updated(groups, err)
+	if err != nil {
+		next.unloaded = unloadedIn(o.Spec, next.groups)
+	}
 	return next
 }
 
@@ -119,7 +122,11 @@ func (l *Loader) parseObject(o Object, before *object) *object {
 // second time to the objects that wait. The rules of any others are discarded.
 func (l *Loader) admitObjects() set {
 	result := set{incomplete: l.objects.byOrigin == nil}
-	result.add(objectKind, "", version{loaded: !result.incomplete, err: l.objects.failure})
+	list := version{loaded: !result.incomplete, err: l.objects.failure}
+	if result.incomplete {
+		list.unloaded = unknownRules()
+	}
+	result.add(objectKind, "", list)
 	oldestFirst := slices.SortedFunc(maps.Values(l.objects.byOrigin), func(a, b *object) int {
 		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.origin, b.origin))
 	})
@@ -142,11 +149,13 @@ func (l *Loader) admitObjects() set {
 			continue
 		}
 		waiting[o.namespace] = waiting[o.namespace].plus(o.size)
+		refused := o.refused(err)
 		if waiting[o.namespace].exceeds(limit) {
-			err = fmt.Errorf("%w; make room, and then create this object again", err)
-			o.version = version{err: err}
+			refused.err = fmt.Errorf("%w; make room, and then create this object again", err)
+			refused.unloaded = onlyNames(refused.unloaded)
+			o.version = refused
 		}
-		result.add(o.origin, scope, version{err: err})
+		result.add(o.origin, scope, refused)
 	}
 	return result
 }

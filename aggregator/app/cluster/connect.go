@@ -125,6 +125,7 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 		s.Work = append(s.Work, func(ctx context.Context) {
 			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.env.Silences, c.watches, c.env.Log)
 		})
+		b.Ready.Add("rules", c.env.Rules.Ready)
 	}
 	s.Work = append(s.Work, c.scraping...)
 	if c.pods != nil {

@@ -35,7 +35,7 @@ func (a *analysis) update(cfg *Config, groups []rule.Group) {
 		a.waits = map[string]bool{}
 	}
 	before := a.rules
-	a.records = recording.NewSet(cfg.recordsIn(groups))
+	a.records = a.records.Updated(cfg.recordsIn(groups))
 	a.rules = map[string][]rule.Group{}
 	for namespace := range before { // The analysis of one that has lost its rules forgets its probes.
 		if len(before[namespace]) > 0 {

@@ -63,7 +63,7 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 	var unreported []string
 	for _, name := range n.scrapable {
 		isPattern := strings.HasPrefix(name, model.NameLabel)
-		if !isPattern && !targets.IsScrapeMetric(name) && !catalog.Has(namespace, name) {
+		if !isPattern && !targets.IsScrapeMetric(name) && !catalog.Has(n.scopeOf(name, namespace), name) {
 			unreported = append(unreported, name)
 		}
 	}
@@ -78,6 +78,14 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 		hint += " for this namespace"
 	}
 	return hint
+}
+
+// scopeOf returns the rule's namespace, or "" if only the trusted rules that it uses read a metric.
+func (n *needs) scopeOf(metric, namespace string) string {
+	if slices.ContainsFunc(n.confined, func(ms model.Matchers) bool { return ms.Required(model.NameLabel) == metric }) {
+		return namespace
+	}
+	return ""
 }
 
 // builtinJobsOf returns the parts of the control plane that some selectors require.

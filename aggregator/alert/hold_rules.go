@@ -61,7 +61,7 @@ func (f *failedRules) hint() string {
 	var names []string
 	for _, namespace := range slices.Sorted(maps.Keys(f.namespaces)) {
 		first := slices.MinFunc(f.namespaces[namespace], func(a, b recording.ID) int { return cmp.Compare(a.Name, b.Name) })
-		names = append(names, first.Name+" in "+cmp.Or(namespace, "the trusted rules"))
+		names = append(names, cmp.Or(first.Name, "what is not loaded")+" in "+cmp.Or(namespace, "the trusted rules"))
 	}
 	if len(names) == 0 {
 		return ""

@@ -31,6 +31,8 @@ type needs struct {
 	ofOwnMetrics []string
 	// unknown and scrapable are as in [recording.Inputs].
 	unknown, scrapable []string
+	// confined is as in [recording.Inputs].
+	confined []model.Matchers
 	// jobs lists the parts of the control plane that the rule selects.
 	jobs []string
 	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
@@ -74,9 +76,10 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	if err != nil {
 		return &needs{err: err}
 	}
-	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored)}
+	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Confined)}
 	if g.Source != rule.FromBuiltin {
 		n.stored = in.Stored
+		n.confined = in.Confined
 		n.jobs = builtinJobsOf(in.Stored)
 		n.back = g.Offset + in.Back
 		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)

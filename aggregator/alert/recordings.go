@@ -2,8 +2,7 @@ package alert
 
 import (
 	"cmp"
-	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -32,24 +31,16 @@ func (c *Config) recordsIn(groups []rule.Group) (all []recording.Rule) {
 	return all
 }
 
-// Recordings returns the function for [promql.Config.Recordings]. It parses the rules again only when
-// the loader has replaced a group.
+// Recordings returns the function for [promql.Config.Recordings]. The goroutine that changes the loader's rules also checks them,
+// so no query waits for that.
 func Recordings(cfg Config, loader *rule.Loader) func() *recording.Set {
-	var (
-		mu     sync.Mutex
-		parsed []rule.Group
-		set    *recording.Set
-	)
-	same := func(a, b rule.Group) bool { // The rules of a group are never modified.
-		return a.Namespace == b.Namespace && len(a.Rules) == len(b.Rules) && (len(a.Rules) == 0 || &a.Rules[0] == &b.Rules[0])
-	}
-	return func() *recording.Set {
-		mu.Lock()
-		defer mu.Unlock()
-		if groups := loader.Groups(); !slices.EqualFunc(groups, parsed, same) {
-			parsed = groups
-			set = recording.NewSet(cfg.recordsIn(groups))
+	var current atomic.Pointer[recording.Set]
+	loader.Observe(func(groups []rule.Group, unloaded []rule.Unloaded) {
+		var lacking []recording.Unloaded
+		for _, u := range unloaded {
+			lacking = append(lacking, recording.Unloaded(u))
 		}
-		return set
-	}
+		current.Store(current.Load().Updated(cfg.recordsIn(groups)).WithUnloaded(lacking))
+	})
+	return current.Load
 }

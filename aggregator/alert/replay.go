@@ -156,7 +156,7 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 	interval, offset := r.group.Interval, r.group.Offset
 	opts := promql.Options{Timeout: replayTimeout, MinShare: promql.AnyShare} // overrides --promql-partial
 	opts.NoMachines = r.group.Source == rule.FromBuiltin
-	opts.Recordings = records.For(r.group.Namespace)
+	opts.Recordings = records.ForRule(r.group.Namespace, r.rule.Expr)
 	for from, steps := align(start.Add(interval-1), interval), replayChunk; !from.After(end); {
 		steps = min(steps, int(end.Sub(from)/interval)+1)
 		to := from.Add(time.Duration(steps-1) * interval)

@@ -138,8 +138,12 @@ func (x *expander) execute(text string, s prom.Sample, activeAt time.Time) (stri
 	if x.tracker.confined {
 		m.maxString = maxText
 	}
+	data := s.Metric.Map()
+	if namespace := x.tracker.group.Namespace; namespace != "" && data[namespaceLabel] == "" {
+		data[namespaceLabel] = namespace // The alert has this label, even if the series does not.
+	}
 	t := template.NewTemplateExpander(x.ctx, fmt.Sprintf(variables, activeAt.Unix())+rewritten, "__alert_"+x.tracker.rule.Alert,
-		template.AlertTemplateData(s.Metric.Map(), x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
+		template.AlertTemplateData(data, x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
 	t.Funcs(boundedFuncs())
 	t.Funcs(m.funcs())
 	return t.Expand()

@@ -100,7 +100,12 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recordi
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}
-	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules.For(q.Namespace), NoMachines: q.NoMachines, inBatch: true})
+	if q.Unconfined { // It tells the series of namespaces apart.
+		rules = rules.For(q.Namespace)
+	} else {
+		rules = rules.ForRule(q.Namespace, q.Text)
+	}
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules, NoMachines: q.NoMachines, inBatch: true})
 	cause := context.Cause(ctx)
 	if _, slow := errors.AsType[*batch.SlowError](cause); slow || errors.Is(cause, batch.ErrTenantTime) {
 		return nil, cause

@@ -100,6 +100,9 @@ func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error 
 // checkCoverage returns an error if too few nodes have samples for the whole period. Otherwise
 // it adds a warning for each cause of missing data. c must be the result of a union.
 func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Annotations) error {
+	if s.payer != nil { // The reader checks the coverage once it is redacted.
+		return nil
+	}
 	sentences := c.Sentences()
 	if len(sentences) == 0 {
 		return nil

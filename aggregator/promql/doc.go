@@ -12,7 +12,7 @@
 //	query.go        plan the query
 //	run*.go         compute the plans, mostly on the nodes
 //	read*.go        read the other selectors, with one file for each kind of series
-//	recorded*.go    evaluate the users' recording rules that a selector matches
+//	recorded*.go    evaluate the users' recording rules that a selector matches, for any reader
 //	evaluation.go   reserve the engine's memory, and run the engine
 //	annotations.go  turn the warnings and infos into texts
 //

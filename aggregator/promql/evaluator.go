@@ -56,13 +56,15 @@ type Evaluator struct {
 	features features.Collector
 	resolver selector.Resolver // has Recordings only in the evaluator of a session
 	log      *slog.Logger
+	// allowances is shared by all ports.
+	allowances *allowances
 }
 
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
 func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
 	e := &Evaluator{
-		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
+		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(), allowances: newAllowances(),
 		parser: expression.NewCachingParser(), cache: cache.New(cfg.Memory.CacheBytes()),
 		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scrapes: cfg.Scraped != nil, Machines: cfg.Scraped},
 	}
@@ -139,6 +141,12 @@ type Session struct {
 	opts      Options
 	covered   *sharedUnion  // of all operations
 	failures  *ruleFailures // of all operations
+	// readsOthers is [Result.ReadsOthers].
+	readsOthers *atomic.Bool
+	// enclosing has the recording rules within which the session runs, outermost first.
+	enclosing []*recording.Entry
+	// payer is set within a trusted rule that runs for a confined reader. It is the outermost such reader.
+	payer *confinedReader
 	// inConcurrentRule is set within a recording rule that runs beside others. The rules that it uses run in turn.
 	inConcurrentRule bool
 	// bypassesCache is set within a [subtotalRead], whose pushdowns would otherwise evict its results from the cache.
@@ -205,6 +213,7 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 		}
 		s := &Session{evaluator: &own, opts: opts, failures: newRuleFailures(), defaultsLookback: defaultsLookback, needsTime: needsTime}
 		s.covered = s.newUnion()
+		s.readsOthers = new(atomic.Bool)
 		return cmp.Or(run(ctx, s), failure())
 	})
 }

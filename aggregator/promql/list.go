@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -114,6 +113,10 @@ func (l *listing) list(ctx context.Context, all []selector.Selector, each func(l
 	for _, m := range all {
 		m = l.resolver.Available(m)
 		l := l.reading(m)
+		recorded, err := l.recordedByName(m)
+		if err != nil {
+			return err
+		}
 		for batch := range slices.Chunk(l.probesOf(m), maxFetches) {
 			if err := l.listStored(ctx, batch, m.Matchers, each); err != nil {
 				return err
@@ -133,7 +136,7 @@ func (l *listing) list(ctx context.Context, all []selector.Selector, each func(l
 				return err
 			}
 		}
-		for _, rules := range recording.ByName(m.Recorded) {
+		for _, rules := range recorded {
 			if err := l.listRecorded(ctx, rules, m, each); err != nil {
 				return err
 			}

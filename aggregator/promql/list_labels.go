@@ -88,8 +88,14 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []selector.S
 			ms = append(slices.Clip(ms), ofEveryEntity)
 		}
 		all[i] = s.evaluator.resolver.Resolve(ctx, ms)
+		if len(m.Matchers) == 0 {
+			all[i].Recorded = nil // Evaluating all rules would be too slow.
+		}
 		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return m.Name != model.NameLabel }) {
-			all[i].Recorded = nil // Evaluating all rules would be too slow for a list of names.
+			if err := s.checkUnloaded(ms); err != nil {
+				return nil, nil, err
+			}
+			all[i].Recorded = nil // A list of names needs no evaluation.
 			for _, recorded := range s.evaluator.resolver.Recordings.Names() {
 				if ms.Match(model.NameLabel, recorded) {
 					values[recorded] = true

@@ -36,6 +36,9 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]selecto
 		if err := size.AddMatching(s.evaluator.resolver.Recordings.MatchingWork(ms)); err != nil {
 			return nil, Invalidf(`invalid parameter "match[]": %w`, err)
 		}
+		if err := s.checkUnloaded(ms); err != nil {
+			return nil, err
+		}
 		m, err := s.resolve(ctx, ms)
 		if err != nil {
 			return nil, err

@@ -30,6 +30,9 @@ type Result struct {
 	Coverage coverage.Coverage
 	// FailedRules has the recording rules whose series may be missing.
 	FailedRules map[recording.ID]bool
+	// ReadsOthers is set if trusted rules have read more than the caller may see. Anything that Coverage lacks may then
+	// affect any series.
+	ReadsOthers bool
 
 	evaluation *evaluation
 }
@@ -77,6 +80,7 @@ func (s *Session) withFailures(r *Result, err error) (*Result, error) {
 	}
 	s.failures.warn(&r.Warnings)
 	r.FailedRules = s.failures.failed()
+	r.ReadsOthers = s.readsOthers.Load()
 	return r, nil
 }
 
@@ -102,6 +106,11 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	}
 	if err := syntax.ResolveDurations(expr, start, end, step); err != nil {
 		return nil, Invalidf(`invalid parameter "query": %w`, err)
+	}
+	for _, ms := range parser.ExtractSelectors(expr) {
+		if err := s.checkUnloaded(ms); err != nil {
+			return nil, err
+		}
 	}
 	infos := ratesOfGauges(expr) // before the planner modifies expr
 	if err := limits.CheckSubqueries(expr, end.Sub(start).Seconds(), e.cfg.Resolution, e.cfg.MaxSamples); err != nil {

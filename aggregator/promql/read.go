@@ -5,13 +5,13 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -25,6 +25,7 @@ type querier struct {
 	memory  *budget.Account
 	period  Period        // the default time range; see [Session.Querier]
 	points  *atomic.Int64 // raw samples read so far
+	began   time.Time
 	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
 	// points, because a later measurement may contradict them.
 	measured bool
@@ -40,7 +41,10 @@ type querier struct {
 }
 
 func (s *Session) querier() *querier {
-	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account, points: new(atomic.Int64), covered: s.newUnion(), earliest: newEarliestTime()}
+	return &querier{
+		Evaluator: s.evaluator, session: s, memory: s.opts.Account, points: new(atomic.Int64), began: time.Now(),
+		covered: s.newUnion(), earliest: newEarliestTime(),
+	}
 }
 
 func (q *querier) newSet() *seriesset.Set { return &seriesset.Set{Memory: q.memory} }
@@ -52,6 +56,10 @@ func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storag
 	}
 	m := q.resolver.Available(q.resolver.Resolve(ctx, ms))
 	q = q.reading(m)
+	recorded, err := q.recordedByName(m)
+	if err != nil {
+		return err
+	}
 	for _, s := range m.Samples {
 		if err := q.fetch(ctx, s, hints, set); err != nil {
 			return err
@@ -71,8 +79,8 @@ func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storag
 			return err
 		}
 	}
-	for _, rules := range recording.ByName(m.Recorded) {
-		if err := q.fetchRecorded(ctx, rules, ms, hints, set); err != nil {
+	for _, rules := range recorded {
+		if err := q.fetchRecorded(ctx, rules, m, hints, set); err != nil {
 			return err
 		}
 	}

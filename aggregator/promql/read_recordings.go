@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -23,7 +23,7 @@ func (e *Evaluator) Recordings() *recording.Set {
 	if e.cfg.Recordings == nil {
 		return nil
 	}
-	return e.cfg.Recordings()
+	return e.cfg.Recordings().Installed()
 }
 
 // visibleRecordings returns those of some rules that the caller may see. It checks the caller's rights
@@ -46,10 +46,20 @@ func (e *Evaluator) visibleRecordings(ctx context.Context, rules *recording.Set)
 	}
 }
 
+// recordedByName returns the users' rules of a selector for each name. It fails if they need the timeout of a long query.
+func (q *querier) recordedByName(m selector.Selector) ([][]*recording.Entry, error) {
+	all := recording.ByName(m.Recorded)
+	if len(all) >= manyRules {
+		return all, q.session.requestTime()
+	}
+	return all, nil
+}
+
 // fetchRecorded evaluates users' rules of one name, and adds their matching series to the set.
-func (q *querier) fetchRecorded(ctx context.Context, rules []*recording.Entry, ms model.Matchers, hints *storage.SelectHints, set *seriesset.Set) error {
+func (q *querier) fetchRecorded(ctx context.Context, rules []*recording.Entry, m selector.Selector, hints *storage.SelectHints, set *seriesset.Set) error {
 	history := q.history()
-	read := recordedRead{querier: q, matchers: ms, set: set, besideOthers: len(set.Series) > 0}
+	hasOtherNames := len(m.Recorded) > len(rules)
+	read := recordedRead{querier: q, matchers: m.Matchers, set: set, besideOthers: len(set.Series) > 0 || hasOtherNames}
 	read.timing = func(r *recording.Entry) timing {
 		if hints.Range == 0 {
 			return q.lastSamples(r.Schedule, q.stepsOf(hints), history)

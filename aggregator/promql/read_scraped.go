@@ -64,7 +64,11 @@ func (q *querier) fetchScraped(ctx context.Context, m selector.Selector, hints *
 // scrapedIsOptional reports whether time without scraping is no gap in a selector's result, because that also matches
 // other metrics.
 func (q *querier) scrapedIsOptional(m selector.Selector) bool {
-	return q.resolver.View.Optional || m.CountKnown() > 0 && !m.Shared
+	known := m.CountKnown()
+	if m.Matchers.Required(model.NameLabel) == "" { // A rule that happens to match must not hide the gap.
+		known -= len(m.Recorded)
+	}
+	return q.resolver.View.Optional || (known > 0 && !m.Shared)
 }
 
 // addScrapedFetches reads a selector's scraped series, and adds a fetch for each of their metrics. Only the nodes know

@@ -38,6 +38,8 @@ type recordedRead struct {
 	timing   func(*recording.Entry) timing
 	// besideOthers is set if the selector also has series that no rule records.
 	besideOthers bool
+	// reader is set if the selector has trusted rules, and the caller may see only a part of their series.
+	reader *confinedReader
 
 	mu sync.Mutex
 	// set accounts for the result, and gets the warnings.
@@ -45,7 +47,13 @@ type recordedRead struct {
 }
 
 // run returns the matching series of some rules, which are sorted by namespace.
-func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (recordedSeries, error) {
+func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (_ recordedSeries, err error) {
+	if rules[0].Namespace == "" {
+		r.reader, err = r.confinedReader(ctx, r.matchers)
+		if err != nil {
+			return nil, err
+		}
+	}
 	units := r.unitsOf(ctx, rules)
 	runs := slices.Concat(units...)
 	if len(runs) >= manyRules {
@@ -71,7 +79,7 @@ func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (recor
 		}
 	}
 	for _, run := range failed {
-		r.session.failures.add(run.rule, run.err)
+		r.session.failures.add(run.rule.ID(), run.err)
 	}
 	return all, nil
 }
@@ -104,20 +112,36 @@ func (r *recordedRead) unitsOf(ctx context.Context, rules []*recording.Entry) (u
 		for namespace != "" && n < len(rules) && rules[n].Namespace == namespace {
 			n++
 		}
-		admitted, err := recording.Admitted(rules[:n], r.matchers)
-		if err != nil {
-			err = &InvalidError{err}
-		}
-		var runs unit
-		for _, rule := range admitted {
-			runs = append(runs, &ruleRun{rule: rule, matchers: r.matchers, timing: r.timing(rule), err: err})
-		}
-		if len(runs) > 0 {
+		if runs := r.unitOf(rules[:n]); len(runs) > 0 {
 			units = append(units, runs)
 		}
 		rules = rules[n:]
 	}
 	return units
+}
+
+// unitOf returns the runs of the matching rules among those of one unit.
+func (r *recordedRead) unitOf(rules []*recording.Entry) (runs unit) {
+	matchers := r.matchers
+	var reader *confinedReader
+	if r.reader != nil && rules[0].Namespace == "" {
+		reader = r.reader
+		visible, seesAny := reader.matchersFor(rules[0])
+		if !seesAny {
+			return nil
+		}
+		matchers = visible.With(matchers...)
+	}
+	admitted, err := r.resolver.Recordings.Admitted(rules, matchers)
+	if err != nil {
+		err = &InvalidError{err}
+	}
+	for _, rule := range admitted {
+		run := &ruleRun{rule: rule, matchers: matchers, reader: reader, timing: r.timing(rule), err: err}
+		run.asWritten = r.resolver.Recordings.ShowsAsWritten(rule)
+		runs = append(runs, run)
+	}
+	return runs
 }
 
 // runUnits sets the outcome of each run. It fails if the whole query must.
@@ -170,12 +194,12 @@ func (r *recordedRead) limits(ctx context.Context, shared bool) unitLimits {
 	}
 	limits := unitLimits{bytes: perQuery / namespaceMemoryPart}
 	if deadline, ok := ctx.Deadline(); ok && !r.isStrict() { // A slow cluster is no reason for a partial result.
-		left := time.Until(deadline)
+		left := deadline.Sub(r.began) // A selector may have many names, whose rules share this time.
 		left -= left / spareTimePart
 		if r.session.opts.inBatch {
 			left = min(left, foreignTimeInBatch)
 		}
-		limits.deadline = time.Now().Add(left)
+		limits.deadline = r.began.Add(left)
 	}
 	return limits
 }

@@ -20,20 +20,28 @@ type ruleFailures struct {
 	mu sync.Mutex
 	// first has one error for each namespace. That of trusted rules is empty.
 	first map[string]error
-	rules map[recording.ID]bool
+	// rules has all rules, and unloaded those of them that are not loaded.
+	rules, unloaded map[recording.ID]bool
 }
 
 func newRuleFailures() *ruleFailures {
-	return &ruleFailures{first: map[string]error{}, rules: map[recording.ID]bool{}}
+	return &ruleFailures{first: map[string]error{}, rules: map[recording.ID]bool{}, unloaded: map[recording.ID]bool{}}
 }
 
-func (f *ruleFailures) add(r *recording.Entry, err error) {
+func (f *ruleFailures) add(r recording.ID, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.rules[r.ID()] = true
+	f.rules[r] = true
 	if f.first[r.Namespace] == nil {
 		f.first[r.Namespace] = err
 	}
+}
+
+func (f *ruleFailures) addUnloaded(r recording.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rules[r] = true
+	f.unloaded[r] = true
 }
 
 // failed returns the rules.
@@ -57,7 +65,28 @@ func (f *ruleFailures) sentences() (all []string) {
 		const text = "recorded series of %s may be missing (%s), because a rule fails: %.400q"
 		all = append(all, fmt.Sprintf(text, obs.Count(len(namespaces), "namespace"), obs.Some(namespaces, len(namespaces)), f.first[namespaces[0]]))
 	}
+	if len(f.unloaded) > 0 {
+		all = append(all, describeUnloaded(slices.Collect(maps.Keys(f.unloaded))))
+	}
 	return all
+}
+
+// describeUnloaded returns the sentence about some rules that are not loaded.
+func describeUnloaded(rules []recording.ID) string {
+	var names []string
+	for _, r := range rules {
+		name := "rules of unknown names"
+		if r.Name != "" {
+			name = fmt.Sprintf("%.100q", r.Name)
+		}
+		if r.Namespace != "" {
+			name += " in " + r.Namespace
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	const text = "recorded series may be missing, because recording rules are not loaded (%s); see kubectl rollcall alerts rules"
+	return fmt.Sprintf(text, obs.Some(names, len(names)))
 }
 
 // warn adds a warning for each sentence.
@@ -71,7 +100,7 @@ func (q *querier) addForeignCoverage(r *recording.Entry, c *coverage.Coverage) {
 	recently := time.Now().Add(-labelled.ScrapedLifetime).Unix()
 	for _, a := range slices.Concat(c.Unwatched, c.Uncollected) {
 		if !a.OfTarget() && a.To > recently {
-			q.session.failures.add(r, fmt.Errorf("recording rule %s: %s", r.Name, a.Why))
+			q.session.failures.add(r.ID(), fmt.Errorf("recording rule %s: %s", r.Name, a.Why))
 		}
 	}
 	rest := coverage.Coverage{Expected: c.Expected, Answered: c.Answered, Missing: c.Missing, Behind: c.Behind, Gaps: c.Gaps, Lost: c.Lost}

@@ -3,6 +3,7 @@ package promql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
@@ -18,11 +20,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
+var errCycle = errors.New("it depends on itself, or ends a long chain, through the rules of other namespaces")
+
 // A ruleRun is the evaluation of a user's rule for one selector.
 type ruleRun struct {
 	rule     *recording.Entry
 	matchers model.Matchers
 	timing   timing
+	// reader is set if the rule is trusted, and reads more than the caller may see. matchers then include the reader's.
+	reader *confinedReader
+	// asWritten is the result of [recording.Set.ShowsAsWritten].
+	asWritten bool
 	// skipsCollisions is set if an earlier evaluation may fail alone; see [ruleValues].
 	skipsCollisions bool
 
@@ -35,15 +43,42 @@ type ruleRun struct {
 
 // evaluate sets the outcome. The evaluation may use maxBytes of memory.
 func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
-	expr, err := r.rule.Expansion(q.parser, r.matchers)
-	if err != nil {
+	expr, err := r.expansion(q)
+	switch {
+	case err != nil:
 		r.err = &InvalidError{err}
-		return
+	case r.reader != nil:
+		r.evaluateForReader(ctx, q, expr, maxBytes)
+	default:
+		r.evaluateExpr(ctx, q, expr, maxBytes)
 	}
-	rules := q.resolver.Recordings.For(r.rule.Namespace)
+}
+
+// expansion returns the expression to evaluate.
+func (r *ruleRun) expansion(q *querier) (parser.Expr, error) {
+	// The checks of a set do not follow a trusted rule from one namespace to another.
+	if slices.Contains(q.session.enclosing, r.rule) || len(q.session.enclosing) > expression.MaxDepth {
+		return nil, fmt.Errorf("recording rule %s: %w", r.rule.Name, errCycle)
+	}
+	reader := cmp.Or(q.session.payer, r.reader)
+	if reader == nil {
+		return r.rule.Expansion(q.parser, r.matchers)
+	}
+	// If a reader's other matchers reached the series of other namespaces, warnings and errors would show which of those exist.
+	namespaces := r.matchers.Only(model.NamespaceLabel)
+	expr, err := r.rule.Expansion(q.parser, namespaces)
+	if err != nil || len(reader.uncovered(r.rule, expr)) > 0 {
+		return expr, err
+	}
+	return r.rule.Expansion(q.parser, namespaces.With(r.matchers.Without(model.NamespaceLabel)...))
+}
+
+// evaluateExpr is like evaluate, with the rights of the caller in ctx.
+func (r *ruleRun) evaluateExpr(ctx context.Context, q *querier, expr parser.Expr, maxBytes int64) {
+	rules := q.resolver.Recordings.ForRule(r.rule.Namespace, r.rule.Expr)
 	foreign := foreignRules(rules, expr)
 	r.skipsCollisions = len(foreign) == 0
-	err = r.attempt(ctx, q, rules, expr, maxBytes)
+	err := r.attempt(ctx, q, rules, expr, maxBytes)
 	if err == nil {
 		r.rule.NoteSuccess(r.timing.last())
 		return
@@ -60,7 +95,7 @@ func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
 	r.skipsCollisions = true
 	if r.attempt(ctx, q, rules.Trusted(), expr, maxBytes) == nil && len(r.series) > 0 {
 		for _, omitted := range foreign {
-			q.session.failures.add(omitted, r.err)
+			q.session.failures.add(omitted.ID(), r.err)
 		}
 		r.err = nil
 	}
@@ -73,6 +108,7 @@ func (r *ruleRun) attempt(ctx context.Context, q *querier, rules *recording.Set,
 	}
 	return q.memory.DoPart(ctx, maxBytes, func(ctx context.Context, memory *budget.Account) error {
 		inner := q.inRule(rules, memory)
+		inner.session.enclosing = append(slices.Clip(q.session.enclosing), r.rule)
 		if q.session.opts.inBatch && q.resolver.Recordings.IsForeign(r.rule) {
 			inner.covered = q.session.newUnion()
 			defer func() { q.addForeignCoverage(r.rule, inner.covered.coverage()) }()

@@ -92,7 +92,7 @@ func (r *subtotalRead) part(found map[labels.Labels][]promql.FPoint) *ruleValues
 // subtotals returns those of all spans. It computes and caches the missing ones.
 func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 	q := r.querier
-	key := []any{r.rule.Rule, r.matchers, r.timing.window, q.resolver.View.Optional}
+	key := []any{r.rule.Rule, r.matchers, r.asWritten, r.timing.window, q.resolver.View.Optional}
 	podsAndNodes := []query.Subject{{Pods: true, Namespace: r.rule.Namespace}, {}}
 	cached, err := q.readCache(ctx, key, false, podsAndNodes, r.spans.Steps, r.set)
 	if err != nil {

@@ -84,11 +84,22 @@ func (v *ruleValues) query(ctx context.Context, at seriesset.Steps) (map[labels.
 	if at.Start == at.End {
 		at.Every = 0 // An instant query has cheaper plans.
 	}
+	if err := v.charge(ctx, at); err != nil {
+		return nil, err
+	}
 	result := map[labels.Labels][]promql.FPoint{}
 	err := v.querier.evaluateRule(ctx, v.expr, at, v.set, func(s promql.Series) error {
 		l, err := v.rule.LabelsOf(s.Metric)
-		if err != nil || len(s.Floats) == 0 || !v.matchers.MatchSeries(l) {
+		if err != nil || len(s.Floats) == 0 {
 			return err
+		}
+		matches := v.matchers.MatchSeries(l)
+		if v.asWritten {
+			l = v.rule.AsWritten(l, s.Metric)
+			matches = matches || v.matchers.MatchSeries(l)
+		}
+		if !matches {
+			return nil
 		}
 		joined := slices.Concat(result[l], s.Floats)
 		slices.SortFunc(joined, func(a, b promql.FPoint) int { return cmp.Compare(a.T, b.T) })

@@ -34,6 +34,9 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	if hints != nil {
 		p = Period{hints.Start, hints.End}
 	}
+	if err := q.session.checkUnloaded(ms); err != nil {
+		return storage.ErrSeriesSet(err)
+	}
 	set := q.newSet()
 	if err := q.fetchAll(ctx, ms, rangeHints(p.Start, p.End), set); err != nil {
 		return storage.ErrSeriesSet(err)
@@ -102,7 +105,7 @@ func (s *Session) Latest(ctx context.Context, all []selector.Selector, each func
 		for _, rules := range recording.ByName(m.Recorded) {
 			name := rules[0].Name
 			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesset.Set) error {
-				return q.fetchRecorded(ctx, rules, m.Matchers, hints, set)
+				return q.fetchRecorded(ctx, rules, m, hints, set)
 			})
 		}
 		for _, name := range m.Collected {
@@ -175,6 +178,9 @@ func (s *Session) Read(ctx context.Context, queries []*prompb.Query) (found [][]
 	for _, req := range queries {
 		matchers, err := q.matchersOf(req.Matchers, &size)
 		if err != nil {
+			return nil, 0, err
+		}
+		if err := s.checkUnloaded(matchers); err != nil {
 			return nil, 0, err
 		}
 		set := q.newSet()

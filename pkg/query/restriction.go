@@ -56,6 +56,38 @@ func (r namespaceRights) Events(context.Context, []string) (Namespaces, error) {
 	return Namespaces{Names: []string{string(r)}}, nil
 }
 
+// Unrestricted returns a context whose queries read all that is served. It replaces any caller of ctx, so the results must not reach
+// that caller unfiltered.
+func Unrestricted(ctx context.Context) context.Context {
+	return WithCaller(ctx, NewCaller(allRights{}))
+}
+
+// allRights are the [Rights] of [Unrestricted].
+type allRights struct{}
+
+func (allRights) Nodes(context.Context) (bool, error) { return true, nil }
+
+func (allRights) Pods(context.Context, string) (Namespaces, error) { return Namespaces{All: true}, nil }
+
+func (allRights) Events(context.Context, []string) (Namespaces, error) {
+	return Namespaces{All: true}, nil
+}
+
+// SeesEverything reports whether the scope has the nodes and all served namespaces. It adds no note to [Caller.LeftOut].
+func (s Scope) SeesEverything(ctx context.Context) (bool, error) {
+	switch {
+	case s.caller == nil && s.policy.Anonymous:
+		return true, nil
+	case s.caller != nil && s.caller.restriction != nil:
+		return false, nil
+	}
+	if seesNodes, err := s.caller.namesNodes(ctx); err != nil || !seesNodes {
+		return false, err
+	}
+	pods, err := s.caller.podsOf(ctx, "")
+	return pods.All, err
+}
+
 // Confine returns a context whose queries read only what the scope has of one namespace. Unlike
 // [Within], it never grants a right. It fails if the scope lacks the namespace.
 func (s Scope) Confine(ctx context.Context, namespace string) (context.Context, error) {

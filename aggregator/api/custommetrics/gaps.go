@@ -54,8 +54,17 @@ func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
 	for _, a := range c.Unwatched {
 		all = append(all, gap{node: a.Node, why: "the states of objects are unknown: " + a.Reason()})
 	}
+	if result.ReadsOthers {
+		for i, g := range all {
+			all[i] = gap{why: g.why}
+		}
+	}
 	for rule := range result.FailedRules {
-		all = append(all, gap{why: fmt.Sprintf("the recording rule %s fails", rule.Name)})
+		why := fmt.Sprintf("the recording rule %s fails or is not loaded", rule.Name)
+		if rule.Name == "" {
+			why = "some recording rules are not loaded"
+		}
+		all = append(all, gap{why: why})
 	}
 	return all
 }

@@ -174,7 +174,7 @@ func (c *candidate) withRecordings(records *recording.Set) ([]rule.Group, error)
 	for i, input := range in.Exprs[1:] {
 		used := input.Rule
 		g := rule.Group{Name: fmt.Sprintf("%s/%d", own.Name, i), Interval: used.Interval, Offset: used.Offset}
-		g.Rules = []rule.Rule{{Record: used.Name, Expr: used.Expr, Labels: used.Labels}}
+		g.Rules = []rule.Rule{{Record: used.Name, Expr: used.Expr, Labels: used.WrittenLabels()}}
 		groups = append(groups, g)
 	}
 	return groups, nil

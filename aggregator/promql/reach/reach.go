@@ -129,9 +129,24 @@ func (c *checker) rules(ctx context.Context, rules []*recording.Entry) outcome {
 		_, known := c.recorded[r]
 		if !known {
 			c.recorded[r] = varying // This ends a cycle.
-			c.recorded[r] = c.text(ctx, r.Expr)
+			c.recorded[r] = c.rule(ctx, r)
 		}
 		result = either(result, c.recorded[r])
 	}
 	return result
+}
+
+// rule returns the outcome of a recording rule. A trusted rule reads the whole cluster for any reader.
+func (c *checker) rule(ctx context.Context, r *recording.Entry) outcome {
+	if r.Namespace == "" {
+		outer := c.scope
+		defer func() { c.scope = outer }()
+		c.scope = outer.trusted()
+	}
+	return c.text(ctx, r.Expr)
+}
+
+// trusted returns the scope of a trusted rule.
+func (s *Scope) trusted() Scope {
+	return Scope{Served: s.Served, Scrapes: s.Scrapes, Machines: s.Machines, Recordings: s.Recordings.For("")}
 }

@@ -156,6 +156,9 @@ func TestRecordingRules(t *testing.T) {
 		{Name: "a:mixed", Expr: memory, Labels: map[string]string{"kind": "all"}},
 		{Name: "a:nodes", Expr: "count(up)"},
 		{Name: "a:cycle", Expr: "a:cycle"},
+		{Name: "a:share", Expr: "sum by (namespace) (" + memory + ") / scalar(sum(machine_memory_bytes))"},
+		{Name: "a:total", Expr: "sum(" + memory + ")"},
+		{Name: "a:limit", Expr: "vector(1)"},
 		{Name: "a:own", Expr: memory, Namespace: "shop"},
 	})
 	checkAll(t, reach.Scope{Recordings: records}, []example{
@@ -165,7 +168,9 @@ func TestRecordingRules(t *testing.T) {
 		{`a:mixed{kind="all",pod="a"} + a:nodes + a:cycle`, "works", ""},
 	})
 	checkAll(t, reach.Scope{Namespace: "shop", Recordings: records}, []example{
-		{`a:nodes`, "stops", trust},
+		{`a:nodes`, "stops", "alerts.trustedNamespaces"},
+		{`a:total`, "stops", "keep or set that label"},
+		{`a:share > scalar(a:limit)`, "works", ""},
 		{`a:own{namespace="bank"}`, "stops", trust},
 		{`a:own + a:mixed{kind="all"}`, "works", ""},
 	})

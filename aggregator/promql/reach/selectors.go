@@ -51,6 +51,11 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 			c.add(Lack{describe(v, m), "the results of its recording rules have no such label or value; change the matcher, or set the label in those rules"})
 			return empty
 		}
+		rules = c.visibleRules(ctx, rules)
+		if len(rules) == 0 {
+			c.add(Lack{describe(v), fmt.Sprintf(whyOfCluster, c.scope.Namespace)})
+			return empty
+		}
 		return c.rules(ctx, rules)
 	case !known && len(c.scope.Recordings.Matching(name)) > 0:
 		c.add(c.recordedLack(v))
@@ -59,6 +64,26 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 		return varying
 	}
 	return c.metrics(ctx, v)
+}
+
+const whyOfCluster = "its trusted recording rules give no series the label namespace=%q, so the rules of that namespace see none; " +
+	"keep or set that label, or move this rule to one of alerts.trustedNamespaces"
+
+// visibleRules returns the rules that can have series which the scope may see.
+func (c *checker) visibleRules(ctx context.Context, rules []*recording.Entry) []*recording.Entry {
+	if c.scope.Namespace == "" {
+		return rules
+	}
+	trusted := c.scope.trusted()
+	return slices.DeleteFunc(rules, func(r *recording.Entry) bool {
+		if r.Namespace != "" || r.IsConstant() {
+			return false
+		}
+		search := c.searchFor(model.Equal(model.NamespaceLabel, c.scope.Namespace))
+		search.scope = &trusted
+		search.recordings = trusted.Recordings
+		return !search.inRule(ctx, r)
+	})
 }
 
 // scraped returns the outcome of a selector that matches no rule, but may match scraped series.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/prometheus/promql/parser"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 )
 
@@ -31,9 +33,10 @@ type extent struct {
 type graph struct {
 	set       *Set
 	namespace string
-	// reads has the selectors of the namespace's rules, and trustedReads those of the others.
-	reads, trustedReads map[*Entry][]read
-	extents             map[*Entry]extent
+	// exprs has the expressions of the namespace's rules. trustedReads caches the selectors of other rules for all graphs.
+	exprs        map[*Entry]parser.Expr
+	trustedReads map[*Entry][]read
+	extents      map[*Entry]extent
 	// path holds the rules that lead to the current one.
 	path []*Entry
 	// work is that of all matching so far; see [Set.MatchingWork].
@@ -41,14 +44,14 @@ type graph struct {
 }
 
 func newGraph(s *Set, namespace string, trustedReads map[*Entry][]read) *graph {
-	return &graph{set: s, namespace: namespace, reads: map[*Entry][]read{}, trustedReads: trustedReads, extents: map[*Entry]extent{}}
+	return &graph{set: s, namespace: namespace, exprs: map[*Entry]parser.Expr{}, trustedReads: trustedReads, extents: map[*Entry]extent{}}
 }
 
 // check prepares and visits all rules of the namespace, which are in the set.
 func (g *graph) check(rules []*Entry) {
 	g.set = g.set.For(g.namespace)
 	for _, r := range rules {
-		g.reads[r], r.err = r.prepare()
+		g.exprs[r], r.err = r.prepare()
 	}
 	for _, r := range rules {
 		_, _ = g.visit(r) // It stores both results in r.
@@ -72,14 +75,32 @@ func (g *graph) visit(r *Entry) (extent, error) {
 	if r.Namespace == g.namespace {
 		r.extent = found
 		r.err = err
+		if err == nil {
+			r.resultLabels = g.labelsOf(g.exprs[r])
+		}
 	}
 	return found, err
 }
 
+// readsOf returns the selectors of a valid rule.
+func (g *graph) readsOf(r *Entry) ([]read, error) {
+	if expr, isOwn := g.exprs[r]; isOwn {
+		return readsOf(expr), nil
+	}
+	if _, isCached := g.trustedReads[r]; !isCached {
+		expr, err := expression.Parse(r.Expr)
+		if err != nil {
+			return nil, r.errorf("%w", err)
+		}
+		g.trustedReads[r] = readsOf(expr)
+	}
+	return g.trustedReads[r], nil
+}
+
 func (g *graph) measure(r *Entry) (extent, error) {
-	reads, isOwn := g.reads[r]
-	if !isOwn {
-		reads = g.trustedReads[r]
+	reads, err := g.readsOf(r)
+	if err != nil {
+		return extent{}, err
 	}
 	total := extent{weight: 1, depth: 1}
 	for _, selector := range reads {

@@ -23,6 +23,8 @@ type Inputs struct {
 	Foreign bool
 	// Stored has the selectors of Exprs whose names no rule has.
 	Stored []model.Matchers
+	// Confined has the selectors of Stored that read only the reader's namespace. The selectors of trusted rules read all.
+	Confined []model.Matchers
 	// Unknown and Scrapable have the sorted names in Stored that are not Rollcall's. Targets may supply the second. A metric
 	// counts as Rollcall's even if its source is off. A pattern is listed as its matcher, such as __name__=~"etcd_.*".
 	Unknown, Scrapable []string
@@ -71,26 +73,34 @@ func (s *inputSearch) add(of *Entry, text string) error {
 	if err != nil {
 		return fmt.Errorf("invalid expression: %w", err)
 	}
+	rules := s.set
+	if of != nil {
+		rules = rules.For(of.Namespace)
+	}
 	selectors := parser.ExtractSelectors(expr)
-	if s.set.MatchingWork(selectors...) > expression.MaxMatching {
+	if rules.MatchingWork(selectors...) > expression.MaxMatching {
 		return expression.ErrMatching
 	}
 	s.found.Exprs = append(s.found.Exprs, Input{of, text, expr, slices.ContainsFunc(selectors, matchesOwnMetric)})
 	for _, selector := range readsOf(expr) {
-		if err := s.addRead(selector); err != nil {
+		if err := s.addRead(rules, selector); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *inputSearch) addRead(selector read) error {
+// addRead adds a selector of an expression that may use some rules.
+func (s *inputSearch) addRead(rules *Set, selector read) error {
 	s.found.Back = max(s.found.Back, selector.back)
-	if len(s.set.named(selector.matchers)) == 0 {
+	if len(rules.named(selector.matchers)) == 0 {
 		s.addStored(selector.matchers)
+		if rules == nil || rules.owner == s.set.owner {
+			s.found.Confined = append(s.found.Confined, selector.matchers)
+		}
 	}
-	for _, r := range s.set.Matching(selector.matchers) {
-		if r.err != nil && s.set.Owns(r) {
+	for _, r := range rules.Matching(selector.matchers) {
+		if r.err != nil && s.set.Owns(r) && rules.Owns(r) {
 			return r.err
 		}
 		s.found.Foreign = s.found.Foreign || s.set.IsForeign(r)

@@ -44,6 +44,11 @@ type ID struct {
 // ID identifies the rule as it was written.
 func (r Rule) ID() ID { return ID{r.Name, r.Namespace, r.Expr, labels.FromMap(r.Labels)} }
 
+func (r Rule) equal(other Rule) bool {
+	hasSameText := r.Name == other.Name && r.Expr == other.Expr && maps.Equal(r.Labels, other.Labels)
+	return hasSameText && r.Namespace == other.Namespace && r.Schedule == other.Schedule
+}
+
 // Validate returns the reason why the rule cannot be evaluated, whatever the other rules are, or nil.
 func (r Rule) Validate() error {
 	_, err := (&Entry{Rule: r}).prepare()
@@ -65,6 +70,8 @@ type Entry struct {
 	uses   []*Entry
 	cost   int64
 	extent extent
+	// resultLabels has the labels that its expression may have in Prometheus.
+	resultLabels labelSet
 }
 
 // ID identifies the rule as it was written.
@@ -107,17 +114,6 @@ func (r *Entry) LabelsOf(result labels.Labels) (labels.Labels, error) {
 	return recorded, nil
 }
 
-// admits reports whether the labels that the rule sets satisfy some matchers.
-func (r *Entry) admits(ms model.Matchers) bool {
-	for _, m := range ms {
-		value, own := r.Labels[m.Name]
-		if own && m.Name != model.NameLabel && !m.Matches(value) {
-			return false
-		}
-	}
-	return true
-}
-
 // A read is a selector of an expression.
 type read struct {
 	matchers model.Matchers
@@ -146,8 +142,8 @@ func readsOf(expr parser.Expr) (all []read) {
 	return all
 }
 
-// prepare completes the rule's labels and expression, and returns its selectors.
-func (r *Entry) prepare() ([]read, error) {
+// prepare completes the rule's labels and expression, and returns the parsed expression.
+func (r *Entry) prepare() (parser.Expr, error) {
 	written := r.Labels
 	if r.Namespace != "" { // Even an invalid rule must not match the selectors of other namespaces.
 		r.Labels = map[string]string{}
@@ -178,7 +174,7 @@ func (r *Entry) prepare() ([]read, error) {
 	}
 	r.selectors = len(reads)
 	r.cost = costOf(r.Expr) + catalogWork(parser.ExtractSelectors(expr)...)
-	return reads, nil
+	return expr, nil
 }
 
 func (r *Entry) errorf(format string, args ...any) error {

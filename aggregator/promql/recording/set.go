@@ -12,91 +12,141 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 type ruleKey struct{ name, namespace string }
 
 // A Set holds the recording rules that a reader may use. It is immutable. A nil *Set is empty.
 //
-// A selector matches a rule by its exact name, or by a pattern if a trusted rule has that name. The rules of
-// a namespace are invisible to those of other untrusted namespaces.
+// The rules of a namespace are invisible to those of other untrusted namespaces.
 type Set struct {
+	// parts has the rules by their namespace, which is empty for trusted rules.
+	parts map[string]*part
 	rules map[ruleKey][]*Entry
 	// namespaces has, by name, the sorted untrusted namespaces that record it.
 	namespaces map[string][]string
-	trusted    []string // the sorted names of the trusted rules
 	// problems has the reasons why rules are ignored or cannot be evaluated.
 	problems map[ID]error
+	// unloaded has the rules that the set lacks, by name.
+	unloaded map[string][]Unloaded
+	// isInstalled is the result of [Set.IsInstalled].
+	isInstalled bool
 
 	// visible, if not nil, selects the namespaces whose rules are in the set.
 	visible func(namespace string) bool
 	// inRule is set if the reader is a rule, and owner is then its namespace.
 	inRule bool
 	owner  string
+	// asWritten is set if the series of the owner lack the label that confines them; see [Set.ForRule].
+	asWritten bool
+}
+
+// A part has the rules of one untrusted namespace, or the trusted rules.
+type part struct {
+	namespace string
+	written   []Rule
+	entries   []*Entry
+	// names has each name once, and nameBytes is their total length.
+	names     []string
+	nameBytes int64
+}
+
+func newPart(namespace string, rules []Rule) *part {
+	p := &part{namespace: namespace, written: rules}
+	for _, r := range rules {
+		p.entries = append(p.entries, &Entry{Rule: r, id: r.ID()})
+		p.names = append(p.names, r.Name)
+	}
+	p.names = sortedSet(p.names)
+	for _, name := range p.names {
+		p.nameBytes += int64(len(name))
+	}
+	return p
 }
 
 // NewSet returns the set of some rules. It omits those that have the name of one of Rollcall's metrics.
-func NewSet(all []Rule) *Set {
-	s := &Set{rules: map[ruleKey][]*Entry{}, namespaces: map[string][]string{}, problems: map[ID]error{}}
+func NewSet(all []Rule) *Set { return new(Set).Updated(all) }
+
+// Updated is like [NewSet], but does not check a namespace again if neither its rules nor the trusted rules differ from those in s.
+func (s *Set) Updated(all []Rule) *Set {
+	next := &Set{parts: map[string]*part{}, rules: map[ruleKey][]*Entry{}, namespaces: map[string][]string{}, problems: map[ID]error{}}
 	byNamespace := map[string][]Rule{}
 	for _, r := range all {
 		switch {
 		case !isOwnMetric(r.Name):
 			byNamespace[r.Namespace] = append(byNamespace[r.Namespace], r)
 		case !IsRuleName(r.Name): // Otherwise Rollcall computes the same series.
-			s.problems[r.ID()] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
+			next.problems[r.ID()] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
 		}
 	}
-	var trustedReads map[*Entry][]read
+	keepsTrusted := s.hasPart("", byNamespace[""])
+	trustedReads := map[*Entry][]read{}
 	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) { // The trusted rules come first.
-		g := newGraph(s, namespace, trustedReads)
-		entries := s.add(byNamespace[namespace])
-		g.check(entries)
-		for i, r := range byNamespace[namespace] {
-			if err := entries[i].err; err != nil {
-				s.problems[r.ID()] = err
+		if keepsTrusted && s.hasPart(namespace, byNamespace[namespace]) {
+			next.add(s.parts[namespace])
+		} else {
+			p := newPart(namespace, byNamespace[namespace])
+			next.add(p)
+			newGraph(next, namespace, trustedReads).check(p.entries)
+		}
+		for _, e := range next.parts[namespace].entries {
+			if e.err != nil {
+				next.problems[e.id] = e.err
 			}
 		}
-		if namespace == "" {
-			trustedReads = g.reads
-		}
 	}
-	return s
+	return next
 }
 
-// add adds the rules of one namespace, and returns their entries.
-func (s *Set) add(rules []Rule) (entries []*Entry) {
-	for _, r := range rules {
-		key := ruleKey{r.Name, r.Namespace}
-		switch {
-		case s.rules[key] != nil:
-		case r.Namespace == "":
-			s.trusted = append(s.trusted, r.Name)
-		default:
-			s.namespaces[r.Name] = append(s.namespaces[r.Name], r.Namespace)
-		}
-		e := &Entry{Rule: r, id: r.ID()}
-		s.rules[key] = append(s.rules[key], e)
-		entries = append(entries, e)
+// hasPart reports whether a namespace has exactly these rules.
+func (s *Set) hasPart(namespace string, rules []Rule) bool {
+	if s == nil || s.parts[namespace] == nil {
+		return len(rules) == 0
 	}
-	slices.Sort(s.trusted)
-	return entries
+	return slices.EqualFunc(s.parts[namespace].written, rules, Rule.equal)
 }
+
+// add adds the rules of one namespace.
+func (s *Set) add(p *part) {
+	s.parts[p.namespace] = p
+	for _, e := range p.entries {
+		key := ruleKey{e.Name, p.namespace}
+		if s.rules[key] == nil && p.namespace != "" {
+			s.namespaces[e.Name] = append(s.namespaces[e.Name], p.namespace)
+		}
+		s.rules[key] = append(s.rules[key], e)
+	}
+}
+
+// Installed returns the set as the rules of the cluster.
+func (s *Set) Installed() *Set {
+	if s == nil {
+		return nil
+	}
+	other := *s
+	other.isInstalled = true
+	return &other
+}
+
+// IsInstalled reports whether the rules are those of the cluster. Only then do trusted rules read more than their reader
+// may, because any caller can submit rules for a replay.
+func (s *Set) IsInstalled() bool { return s != nil && s.isInstalled }
 
 // IsRuleName reports whether a metric name has a colon. By convention, only those of recording rules do.
 func IsRuleName(name string) bool { return strings.Contains(name, ":") }
 
-// For returns the rules that a rule of a namespace may use: its own and the trusted ones. A trusted rule may use all that
-// its own reader may.
+// For returns the rules that the rules of a namespace may use: their own and the trusted ones. Trusted rules, whose namespace
+// is empty, may use all.
 func (s *Set) For(namespace string) *Set {
 	if s == nil {
 		return nil
 	}
 	other := *s
 	other.inRule = true
-	if s.owner == "" {
-		other.owner = namespace
+	other.owner = namespace
+	other.asWritten = false
+	if namespace == "" && s.isInstalled {
+		other.visible = nil
 	}
 	return &other
 }
@@ -128,6 +178,9 @@ func (s *Set) Owns(r *Entry) bool { return s.inRule && r.Namespace == s.owner }
 // IsForeign reports whether r is neither trusted nor the reader's own. Nothing in it may then stop the reader.
 func (s *Set) IsForeign(r *Entry) bool { return r.Namespace != "" && r.Namespace != s.owner }
 
+// IsOwner reports whether the reader is a rule of an untrusted namespace, and that is the given one.
+func (s *Set) IsOwner(namespace string) bool { return namespace != "" && namespace == s.owner }
+
 // Check returns the reason why a rule is ignored or cannot be evaluated, or nil. It is nil for the name of a metric
 // that Rollcall computes in place of the rule.
 func (s *Set) Check(r Rule) error {
@@ -142,38 +195,56 @@ func (s *Set) Names() []string {
 	if s == nil {
 		return nil
 	}
-	all := slices.Clone(s.trusted)
-	for name, namespaces := range s.namespaces {
-		if slices.ContainsFunc(namespaces, s.has) {
-			all = append(all, name)
+	var all []string
+	for namespace, p := range s.parts {
+		if namespace == "" || s.has(namespace) {
+			all = append(all, p.names...)
 		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return sortedSet(all)
 }
 
 // Matching returns the rules whose name and own labels a selector matches, sorted by name and namespace. It runs no regular
-// expression on the labels of foreign rules, whose length must not stop the reader; see [Admitted].
+// expression on the labels of foreign rules, whose length must not stop the reader; see [Set.Admitted].
 func (s *Set) Matching(ms model.Matchers) []*Entry {
 	named := s.named(ms)
 	if len(named) == 0 {
 		return nil
 	}
 	lookups := slices.DeleteFunc(slices.Clone(ms), func(m *labels.Matcher) bool { return !isLookup(m) })
+	if isNameless(ms) { // Each rule costs a query.
+		named = slices.DeleteFunc(named, func(r *Entry) bool { return !r.mayMatch(ms) })
+	}
 	return slices.DeleteFunc(named, func(r *Entry) bool {
 		if s.IsForeign(r) {
-			return !r.admits(lookups)
+			return !s.admits(r, lookups)
 		}
-		return !r.admits(ms)
+		return !s.admits(r, ms)
 	})
 }
 
 // Admitted completes [Set.Matching] for the rules of one namespace. If that takes too long, it returns all with an error.
-func Admitted(rules []*Entry, ms model.Matchers) ([]*Entry, error) {
+func (s *Set) Admitted(rules []*Entry, ms model.Matchers) ([]*Entry, error) {
 	if patternWork(rules, ms) > expression.MaxMatching {
 		return rules, expression.ErrMatching
 	}
-	return slices.DeleteFunc(slices.Clone(rules), func(r *Entry) bool { return !r.admits(ms) }), nil
+	return slices.DeleteFunc(slices.Clone(rules), func(r *Entry) bool { return !s.admits(r, ms) }), nil
+}
+
+// admits reports whether the labels that a rule sets satisfy some matchers.
+func (s *Set) admits(r *Entry, ms model.Matchers) bool {
+	isOwnTeam := s.IsOwner(r.Namespace)
+	for _, m := range ms {
+		value, isSet := r.Labels[m.Name]
+		if !isSet || m.Name == model.NameLabel {
+			continue
+		}
+		matchesAsWritten := isOwnTeam && m.Name == model.NamespaceLabel && m.Matches(r.id.labels.Get(m.Name))
+		if !m.Matches(value) && !matchesAsWritten {
+			return false
+		}
+	}
+	return true
 }
 
 // Width returns how many selectors are read at a time for the rules that a selector matches, apart from foreign ones.
@@ -184,54 +255,4 @@ func (s *Set) Width(ms model.Matchers) (selectors int) {
 		}
 	}
 	return selectors
-}
-
-// named returns the rules whose name a selector matches. A selector without a name matches none, because each rule
-// costs a query.
-func (s *Set) named(ms model.Matchers) (found []*Entry) {
-	for _, rules := range ByName(s.candidates(ms)) {
-		if ms.Match(model.NameLabel, rules[0].Name) {
-			found = append(found, rules...)
-		}
-	}
-	return found
-}
-
-// candidates returns a superset of [Set.named], for which it runs no regular expression.
-func (s *Set) candidates(ms model.Matchers) (found []*Entry) {
-	if s == nil {
-		return nil
-	}
-	var names []string
-	for _, m := range ms {
-		if m.Name == model.NameLabel && m.Type == labels.MatchEqual {
-			names = []string{m.Value}
-			break
-		}
-		if m.Name == model.NameLabel && m.Type == labels.MatchRegexp {
-			names = s.trusted
-		}
-	}
-	for _, name := range names {
-		found = append(found, s.rules[ruleKey{name: name}]...)
-		if isTrustedRule := s.inRule && s.owner == ""; isTrustedRule && isOfCluster(name, ms) {
-			continue
-		}
-		for _, namespace := range s.namespaces[name] {
-			if s.has(namespace) {
-				found = append(found, s.rules[ruleKey{name, namespace}]...)
-			}
-		}
-	}
-	return found
-}
-
-// isOfCluster reports whether a selector is about series that the targets of an untrusted namespace cannot supply. Its rules
-// must not supply them to trusted rules either.
-func isOfCluster(name string, ms model.Matchers) bool {
-	job := ms.Required(targets.JobLabel)
-	if IsRuleName(name) { // A rule may keep the job of Rollcall's own series.
-		return slices.Contains(targets.BuiltinJobs(), job)
-	}
-	return targets.IsReservedPrefix(name) || targets.IsReservedJob(job, true)
 }

@@ -110,7 +110,8 @@ func (s *Set) ReadsOnlyScrapedPast(expr parser.Expr) (back time.Duration, ok boo
 		switch n := n.(type) {
 		case *parser.VectorSelector:
 			isMoved := n.Timestamp != nil || n.StartOrEnd != 0 || n.OriginalOffset != 0 || n.OriginalOffsetExpr != nil
-			ok = ok && !isMoved && !matchesOwnMetric(n.LabelMatchers) && len(s.named(n.LabelMatchers)) == 0
+			mayBeRecorded := len(s.named(n.LabelMatchers)) > 0 || len(s.Unloaded(n.LabelMatchers, func(string) bool { return true })) > 0
+			ok = ok && !isMoved && !matchesOwnMetric(n.LabelMatchers) && !mayBeRecorded
 		case *parser.MatrixSelector:
 			back = max(back, n.Range)
 			ok = ok && n.RangeExpr == nil

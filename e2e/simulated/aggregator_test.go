@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/apiserver/pkg/registry/rest"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -39,6 +40,8 @@ type aggregator struct {
 	fanout *fanout.Fanout
 	// silences is nil if alerts are off.
 	silences *silence.Index
+	// rules is nil unless the fleet has PrometheusRule objects.
+	rules *rule.Loader
 	// storage serves metrics.k8s.io, without k8s.io/apiserver.
 	storage map[string]rest.Storage
 	// custom does the same for custom.metrics.k8s.io, if the fleet scrapes.

@@ -57,6 +57,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		found, podsConfig.Targets, discover = f.scraping.discover(env)
 	}
 	if env.Config.Alerts.Rules.Objects {
+		a.rules = env.Rules
 		env.Rules.ReplaceObjects(f.ruleObjects)
 	}
 	running := pods.New(podsConfig, watches, env.Log, env.Registry)

@@ -20,14 +20,21 @@ import (
 // The times of [TestRulesEqualToPrometheus_Slow], in seconds.
 const rulesRestart, rulesEnd = 700, 2400
 
-// Three teams and a trusted namespace have SLOs and random recording rules. Prometheus gets the same rules and samples, and
-// must have the same alerts at each evaluation, and the same recorded series.
-func TestRulesEqualToPrometheus_Slow(t *testing.T) {
+// promtoolOf marks a test as slow, and returns the path of promtool.
+func promtoolOf(t *testing.T) string {
+	t.Helper()
 	testenv.Slow(t, "needs Prometheus 3")
 	promtool := os.Getenv("ROLLCALL_PROMTOOL")
 	if promtool == "" {
 		testenv.Missing(t, "set ROLLCALL_PROMTOOL to the path of Prometheus 3's promtool")
 	}
+	return promtool
+}
+
+// Three teams and a trusted namespace have SLOs and random recording rules. Prometheus gets the same rules and samples, and
+// must have the same alerts at each evaluation, and the same recorded series.
+func TestRulesEqualToPrometheus_Slow(t *testing.T) {
+	promtool := promtoolOf(t)
 	t.Parallel()
 	namespaces := []string{"bank", "blog", "cart", trustedNamespace}
 	slos := &promtoolTest{interval: prommodel.Duration(time.Minute)}

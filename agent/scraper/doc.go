@@ -20,10 +20,13 @@
 //
 //	scraper.go    the list of targets
 //	handler.go    the routes of package targets
+//	partial.go    a list that lacks a kind of monitor
+//	sightings.go  the recent targets and pods, for aggregators
 //	persist.go    the list on disk
 //	handover.go   the state for the node's next agent
 //	run.go        the start, and the work of each slot
 //	recorder.go   the record of when the node was scraped
+//	pause.go      the time in which the agent did not run
 //	reconcile.go  the loops of the list
 //	status.go     the metrics and the debug page
 //
@@ -39,6 +42,7 @@
 //	cache.go      the series of a target, from one scrape to the next
 //	result.go     what a scrape stores
 //	orphans.go    the series whose loop has gone
+//	succession.go the series of a pod that awaits its successor
 //	catalog.go    the metrics that a target reports
 //	twice.go      the targets that collect the same metrics
 //

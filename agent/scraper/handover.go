@@ -90,6 +90,6 @@ func (s *Scraper) adoptInherited(started []*loop) {
 		}
 	}
 	for t, markers := range ended {
-		s.endSeries(t, markers, started)
+		s.endSeries(t, markers, started, targets.Succession{})
 	}
 }

@@ -8,9 +8,6 @@ import (
 
 // noteArrivals records the pods that a new list adds. The caller holds s.mu, and has not applied the list yet.
 func (s *Scraper) noteArrivals(list *targets.List) {
-	if s.update.List == nil { // The previous agent may have scraped them.
-		return
-	}
 	since := s.confirmed
 	if time.Since(since) >= confirmedFor { // as in [storedList.mayLack]
 		since = since.Add(-deliveryTime)
@@ -31,8 +28,15 @@ func (l *loop) markIfLate(pod runningPod, previousUpdate, now time.Time) {
 	expected := pod.complete.Add(deliveryTime)
 	// While updates arrive in time, so do targets. The pod may have got its monitor, or become a target, only now.
 	missedUpdate := now.Sub(previousUpdate) > targets.ConfirmEvery+deliveryTime
-	isLate := missedUpdate && pod.startedSince(previousUpdate) && now.Sub(expected) > interval
-	if !isLate || s.skipped != nil {
+	// A short outage of all aggregators may lie between two updates.
+	wasUnwatched := expected.Before(l.scraper.watchedSince())
+	isOverdue := now.Sub(expected) > interval
+	isLate := wasUnwatched || (missedUpdate && isOverdue)
+	if !isLate || !pod.startedSince(previousUpdate) || s.skipped != nil {
+		return
+	}
+	signal(l.missed)
+	if !isOverdue {
 		return
 	}
 	from := storableTime(expected, now)
@@ -43,7 +47,16 @@ func (l *loop) markIfLate(pod runningPod, previousUpdate, now time.Time) {
 	for ; at.Before(now); at = l.scheduledAfter(at, interval) {
 		l.mark(s, whyLate, at)
 	}
-	signal(l.missed)
+}
+
+// watchedSince returns when the aggregator of the last update began to watch the Pods. It is zero if that is unknown.
+func (s *Scraper) watchedSince() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.update.WatchedFor == 0 {
+		return time.Time{}
+	}
+	return s.updated.Add(-s.update.WatchedFor)
 }
 
 // lastAssigned returns when an aggregator last assigned a remote target to the node.

@@ -42,6 +42,8 @@ type loop struct {
 	open     openSeries
 	// scrapesUntil is nil while the target is in the list; see [loop.retire].
 	scrapesUntil atomic.Pointer[time.Time]
+	// due is the time of the scrape for which the loop is waiting, or nil.
+	due atomic.Pointer[time.Time]
 	// wake gets a value when the settings or the credentials may have changed.
 	wake chan struct{}
 	// missed gets a value if a scrape was missed before the loop's start.
@@ -96,6 +98,7 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 	next := l.plan(start)
 	var catchUp <-chan time.Time // nil unless a scrape outside the schedule is planned
 	for ctx.Err() == nil {
+		l.due.Store(new(next.due))
 		select {
 		case <-sharing.Done():
 			if ctx.Err() == nil {
@@ -115,6 +118,7 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 			}
 		case <-catchUp:
 			catchUp = nil
+			l.due.Store(nil)
 			if time.Until(next.due) > leastLead {
 				l.scrape(sharing, time.Now())
 			}
@@ -147,7 +151,12 @@ func (l *loop) plan(now time.Time) plan {
 func (l *loop) scrapeAsPlanned(ctx context.Context, p plan) {
 	at := p.scrapeTime()
 	s := l.settings.Load()
-	switch late := at.Sub(p.due); {
+	late := at.Sub(p.due)
+	if late >= minPause {
+		l.scraper.notePause(p.due)
+	}
+	l.due.Store(nil)
+	switch {
 	case !s.target.Remote || late < time.Second:
 		l.scrape(ctx, at)
 	case late <= maxBackdating:

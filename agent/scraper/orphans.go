@@ -118,22 +118,53 @@ func (s *Scraper) storeMarkers(markers []labelled.Sample, t time.Time) {
 }
 
 // endSeries stores the stale markers of a removed target, except for the series that another target has or may take over.
-// Reordering a monitor's endpoints replaces their targets.
-func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, started []*loop) {
+// next is zero unless the target's pod gets a successor.
+func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, started []*loop, next targets.Succession) {
 	markers = s.abandoned(removed.Labels, markers)
-	var heir *loop
-	for _, l := range s.siblings(removed.Labels) {
-		if l.settings.Load().target.URL == removed.URL || heir == nil && slices.Contains(started, l) {
-			heir = l
-		}
-	}
+	heir := s.heirOf(removed, started)
 	if heir != nil && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
 		heir.open.adopt(markers)
 		return
 	}
-	at := time.Now()
-	if removed.Remote { // Its markers have the end of its retirement.
-		at = storableTime(time.Time{}, at)
+	end := time.Now().Add(min(next.Within, maxSuccession))
+	switch {
+	case removed.Remote: // Its markers have the end of its retirement.
+		s.storeMarkers(markers, storableTime(time.Time{}, time.Now()))
+	case next.Awaited:
+		s.awaitSuccessor(removed, markers, end)
+	default:
+		s.storeMarkers(markers, end)
 	}
-	s.storeMarkers(markers, at)
+}
+
+// heirOf returns the loop whose next scrape ends or continues the series of a removed target, or nil. Editing a monitor
+// replaces its targets, with the same labels or with others. A sum then has the old series until it has the new ones.
+func (s *Scraper) heirOf(removed *targets.Target, started []*loop) (heir *loop) {
+	consider := func(l *loop, isNew bool) {
+		if l.settings.Load().target.URL == removed.URL || (heir == nil && isNew) {
+			heir = l
+		}
+	}
+	for _, l := range s.siblings(removed.Labels) {
+		consider(l, slices.Contains(started, l))
+	}
+	if heir != nil {
+		return heir
+	}
+	for _, l := range s.loops {
+		of := l.settings.Load()
+		awaitsScrape := of.skipped == nil && l.status.Load().Scraped.IsZero()
+		if awaitsScrape && hasSameHost(of.target, removed) {
+			consider(l, true)
+		}
+	}
+	return heir
+}
+
+// hasSameHost reports whether two targets belong to the same pod or, without a pod, have the same URL.
+func hasSameHost(a, b *targets.Target) bool {
+	if a.HasPod() {
+		return a.Pod == b.Pod
+	}
+	return a.URL == b.URL
 }

@@ -44,8 +44,9 @@ func (s *Scraper) reconcile(ctx context.Context) {
 	}
 	s.start(ctx, started, arrivals)
 	for t, markers := range ended {
-		s.endSeries(t, markers, started)
+		s.endSeries(t, markers, started, u.Replaced[t.ID()])
 	}
+	s.settlePredecessors()
 	s.adoptInherited(started)
 	for _, l := range s.loops {
 		l.open.expire(time.Now())
@@ -56,8 +57,12 @@ func (s *Scraper) reconcile(ctx context.Context) {
 func (s *Scraper) removeUnwanted(wanted map[string]*targets.Target) map[*targets.Target][]labelled.Sample {
 	ended := map[*targets.Target][]labelled.Sample{}
 	replaced := map[labels.Labels]bool{} // Their series stay on this node.
-	for _, t := range wanted {
+	var added []*targets.Target
+	for id, t := range wanted {
 		replaced[t.Labels] = true
+		if s.loops[id] == nil {
+			added = append(added, t)
+		}
 	}
 	for id, l := range s.loops {
 		current := l.settings.Load().target
@@ -66,7 +71,9 @@ func (s *Scraper) removeUnwanted(wanted map[string]*targets.Target) map[*targets
 			continue
 		}
 		end := time.Now()
-		if current.Remote && !replaced[current.Labels] {
+		isEdited := slices.ContainsFunc(added, func(t *targets.Target) bool { return hasSameHost(t, current) })
+		staysOnNode := replaced[current.Labels] || isEdited
+		if current.Remote && !staysOnNode {
 			var over bool
 			end, over = l.retire(end)
 			if !over {

@@ -25,6 +25,17 @@ func (r *recorder) noteMarker(now time.Time) { r.marked.Store(now.Unix()) }
 // record stores the batch that ends now. idle is why no target was scraped in its period, or nil.
 func (r *recorder) record(now time.Time, idle error) { r.store.Append(r.next(now, idle)) }
 
+// recordPause is like record, but omits the time from since until the last second.
+func (r *recorder) recordPause(since, now time.Time, idle error) {
+	if since.Unix() > r.end {
+		r.record(since, idle)
+	}
+	r.end = max(r.end, now.Unix()-1)
+	if now.Unix() > r.end {
+		r.record(now, idle)
+	}
+}
+
 // finish is like record, for the agent's last batch.
 func (r *recorder) finish(now time.Time, idle error) {
 	last := r.next(now, idle)

@@ -21,6 +21,9 @@ const maxError = 400
 // store passes the result of a scrape to the store, and updates the status. The marker begins before the samples are
 // stored and ends after that, so that no query finds neither.
 func (l *loop) store(s *settings, r *reading, took time.Duration, failure error) {
+	if l.last.IsZero() {
+		l.scraper.sightings.noteFirstScrape(s.target, r.at)
+	}
 	l.last = r.at
 	limit, discarded := errors.AsType[*limitError](failure)
 	if discarded {

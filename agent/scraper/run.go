@@ -36,16 +36,23 @@ func (s *Scraper) Run(ctx context.Context) {
 		idle = s.idle()
 		now := time.Now()
 		resumed := wasIdle != nil && idle == nil && now.Unix() > s.recorder.end
-		switch {
-		case !now.Before(next):
+		endsSlot := !now.Before(next)
+		pausedSince, hasPaused := s.takePause(next, now)
+		if endsSlot {
 			unlisted.mark(now)
-			s.recorder.record(now, wasIdle)
 			s.budget.diskIsShort.Store(s.env.DiskIsShort())
 			next = sleep.NextTick(now, labelled.ScrapeSlot)
-		case resumed:
+		}
+		switch {
+		case hasPaused:
+			s.recorder.recordPause(pausedSince, now, wasIdle)
+		case endsSlot, resumed:
 			s.recorder.record(now, wasIdle)
 		}
 		s.reconcile(ctx)
+		if idle == nil {
+			s.sightings.notePods(s.runningPods())
+		}
 		unlisted.endObsolete()
 
 		wait := time.Until(next)
@@ -57,6 +64,7 @@ func (s *Scraper) Run(ctx context.Context) {
 			s.finish(idle)
 			return
 		case <-changed:
+		case <-s.resumed:
 		case <-time.After(wait):
 		}
 	}
@@ -68,6 +76,7 @@ func (s *Scraper) finish(idle error) {
 		<-l.done
 	}
 	s.recalling.Wait()
+	s.endPredecessors()
 	s.recorder.finish(time.Now(), idle)
 }
 

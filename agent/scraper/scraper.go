@@ -42,12 +42,16 @@ type Scraper struct {
 	budget  *budget
 	buffers textformat.Buffers
 	changed broadcast.Signal // after each update that is applied
+	// resumed gets a value when paused is set.
+	resumed   chan struct{}
+	sightings sightings
 
 	// Only Run uses these, except that any goroutine may note a marker.
 	recorder recorder
 	// hasReconciled is set once the loops of the first list have started. recalling has the goroutine that they need.
 	hasReconciled bool
 	recalling     sync.WaitGroup
+	predecessors  []predecessor
 
 	mu sync.Mutex
 	// update is the last one that was applied, with its list, and updated is its time. The list is nil until then.
@@ -66,6 +70,8 @@ type Scraper struct {
 	inherited []targets.OpenSeries
 	// handedOver is set if the previous agent has passed on its list. That agent scrapes until this one does.
 	handedOver bool
+	// paused is the earliest scrape that a pause has delayed, until Run has recorded that.
+	paused time.Time
 }
 
 // New returns a scraper without targets. It does not access the disk.
@@ -85,6 +91,8 @@ func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Scra
 	s := &Scraper{cfg: cfg, env: env, log: log, started: time.Now(), loops: map[string]*loop{}}
 	s.budget = newBudget(cfg)
 	s.recorder.store = env.Store
+	s.resumed = make(chan struct{}, 1)
+	s.sightings.pods = map[string]*sightedPod{}
 	s.arrivals = map[string]time.Time{}
 	s.buffers.MaxLine = maxLine
 	s.metrics = newMetrics(s, reg)
@@ -103,12 +111,15 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	case same:
 		u.List, u.Serial = s.update.List, max(u.Serial, s.update.Serial)
 	case isOlder && time.Since(s.updated) < confirmedFor:
-		return targets.Reply{Outdated: true, Catalogs: s.catalogs()}
+		return targets.Reply{Outdated: true, Catalogs: s.catalogs(), Sightings: s.sightings.report()}
 	case u.List == nil:
 		return targets.Reply{NeedsList: true}
-	default:
+	case s.update.List != nil: // Otherwise, the previous agent may have scraped the targets.
+		u.List = withUnlisted(u.List, s.update.List)
 		s.noteArrivals(u.List)
+		s.sightings.noteList(s.update.List, u.List)
 	}
+	u.Credentials = credentialsWithUnlisted(&u, &s.update)
 	if u.Token.Value == "" { // The aggregator could not get one.
 		u.Token = s.token()
 	}
@@ -116,7 +127,7 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	s.confirmed = s.updated
 	s.tokenExpires = time.Now().Add(u.Token.Lifetime)
 	s.changed.Notify()
-	return targets.Reply{Catalogs: s.catalogs()}
+	return targets.Reply{Catalogs: s.catalogs(), Sightings: s.sightings.report()}
 }
 
 // token returns the token with its remaining lifetime, or none if it has expired. The caller holds s.mu.

@@ -34,6 +34,25 @@ type List struct {
 	Targets []*Target        `json:"targets,omitempty"`
 	// Reserved has the sorted names of Rollcall's own metrics, which no target may supply.
 	Reserved []string `json:"reserved,omitempty"`
+	// Unlisted describes the targets whose objects the aggregator could not list. The agent keeps those that it has.
+	// Agents up to 9bb9f453 ignore it.
+	Unlisted []Origin `json:"unlisted,omitempty"`
+}
+
+// An Origin describes the targets that depend on one kind of object.
+type Origin struct {
+	// Pools is a prefix of the names of their pools.
+	Pools string `json:"pools"`
+	// WithoutPod limits them to the targets without a pod.
+	WithoutPod bool `json:"withoutPod,omitempty"`
+}
+
+// MayLack reports whether a target may be absent from the list only because its objects are unlisted.
+func (l *List) MayLack(t *Target) bool {
+	return slices.ContainsFunc(l.Unlisted, func(o Origin) bool {
+		isExcluded := o.WithoutPod && t.HasPod()
+		return strings.HasPrefix(t.Pool, o.Pools) && !isExcluded
+	})
 }
 
 // Validate checks the structure of a list from the network or the disk. It accepts nil.

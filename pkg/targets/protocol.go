@@ -38,6 +38,7 @@ type Update struct {
 	Hash string `json:"hash"`
 	List *List  `json:"list,omitempty"`
 	// Serial is the highest resource version that the aggregator has seen. An agent prefers the list with the higher one.
+	// It is 0 if the aggregator's objects of some kind may be outdated.
 	Serial uint64 `json:"serial,omitempty"`
 	// Age is the time since an aggregator sent the update, if an agent passes it on.
 	Age time.Duration `json:"age,omitempty"`
@@ -45,9 +46,22 @@ type Update struct {
 	Assigns bool `json:"assigns,omitempty"`
 	// AssignedFor is the time for which all remote targets of the list have been assigned to the node.
 	AssignedFor time.Duration `json:"assignedFor,omitempty"`
+	// WatchedFor is the time since the aggregator first listed the Pods. Aggregators up to 9bb9f453 leave it 0.
+	WatchedFor time.Duration `json:"watchedFor,omitempty"`
+	// Replaced has, by ID, the targets that have just left the list and whose pods get a successor.
+	Replaced map[string]Succession `json:"replaced,omitempty"`
 	// Credentials has an element for each pool that needs one. Agents keep them, and the token, only in memory.
 	Credentials map[string]Credentials `json:"credentials,omitempty"`
 	Token       Token                  `json:"token,omitzero"`
+}
+
+// A Succession describes how long the series of a removed target last, so that sums do not dip in a rollout.
+type Succession struct {
+	// Within is the time until the next scrape of the successor.
+	Within time.Duration `json:"within"`
+	// Awaited is set if the successor does not exist yet, and will run on the same node. Within then limits the wait for its
+	// target, and the series last until the first scrape of that target.
+	Awaited bool `json:"awaited,omitempty"`
 }
 
 // A Handover is the state that an agent passes to the node's next one.
@@ -91,6 +105,7 @@ type Reply struct {
 	Outdated bool `json:"outdated,omitempty"`
 	// Catalogs has the distinct catalogs of the targets that are scraped.
 	Catalogs []Catalog `json:"catalogs,omitempty"`
+	Sightings
 }
 
 // A Catalog identifies the metrics of a target. Replicas usually have the same.

@@ -144,7 +144,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if scraping != nil {
 		cfg.PromQL.Scraped = scraping.Catalog()
 	}
-	targetHistory := a.newTargetHistory(scraping, kube, recorder)
 
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
@@ -163,6 +162,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return err
 	}
 	changes := a.wireChanges(recorder, inv, keeper, id, peers)
+	isRestoring := func() bool { return changes.handover.Ready() != nil || changes.archive.Restoring() }
+	targetHistory := a.newTargetHistory(scraping, kube, recorder, isRestoring)
 	limits := forecast.New(forecast.Config{
 		Inventory: inv, Copies: cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: changes.archive.FileBytes, Memory: recorder.Fill,
 	})
@@ -226,6 +227,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	ready.Add("register", members.search.unlessAlone(inv.Ready))
 	ready.Add("handover", changes.handover.Ready)
 	ready.Add("cluster-log", changes.archive.Ready)
+	if scraping != nil {
+		ready.Add("targets", members.search.unlessAlone(targetsLoaded(kube.Discovery, scraping, targetHistory)))
+	}
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
 	survey := newSurvey(members, peers, client)

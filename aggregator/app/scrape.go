@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -67,7 +68,7 @@ func (a *Aggregator) newSender(cfg *Config, kube Connection, recorder *changelog
 }
 
 // newTargetHistory returns the history of targets, and lets the fleet use it. It returns nil if sender is nil.
-func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, recorder *changelog.Recorder) *history.History {
+func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, recorder *changelog.Recorder, isRestoring func() bool) *history.History {
 	if sender == nil {
 		recorder.SetStatus(state.KindUnscraped, changelog.Status{Unwatched: "scraping is off"})
 		return nil
@@ -79,6 +80,7 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 	h := history.New(history.Config{
 		Discovery: kube.Discovery, Objects: recorder, Log: unscrapedLog{recorder},
 		Agent: checkAgent, Undelivered: sender.Undelivered, Searching: a.members.search.err, Watch: sender.Watch,
+		Sightings: sender.TakeSightings, Restoring: isRestoring,
 	})
 	a.fleet.Targets = h
 	a.fleet.Jobs = sender.Jobs()
@@ -86,6 +88,30 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 		Groups: h.Groups(), Jobs: sender.Jobs(), Uncataloged: sender.Uncataloged, Retention: a.fleet.Retention, FewNodes: a.fleet.Fanout.FewNodes(),
 	})
 	return h
+}
+
+// targetsWait is how long after the list of Pods readiness waits for the targets. Results report them as missing afterwards.
+const targetsWait = 45 * time.Second
+
+// targetsLoaded returns a check of readiness that passes once the aggregator has the targets and their metrics. It then passes
+// for good, also while the API server is down.
+func targetsLoaded(d *discovery.Discovery, sender *delivery.Sender, h *history.History) func() error {
+	var hasPassed atomic.Bool
+	return func() error {
+		if hasPassed.Load() {
+			return nil
+		}
+		listed := d.PodsListed()
+		isOverdue := !listed.IsZero() && time.Since(listed) >= targetsWait
+		if isOverdue || (h.IsLoaded() && sender.HasContactedAll()) {
+			hasPassed.Store(true)
+			return nil
+		}
+		if err := d.Err(); err != nil {
+			return err
+		}
+		return errors.New("the targets are being compared with those of the agents")
+	}
 }
 
 // An unscrapedLog implements [history.Log].

@@ -65,6 +65,6 @@ func (r *round) send(ctx context.Context, begin admission, timeout time.Duration
 		return err
 	}
 	defer q.End()
-	newRoundRun(r.calls, index).run(ctx, q)
+	newRoundRun(ctx, r.calls, index).run(ctx, q)
 	return nil
 }

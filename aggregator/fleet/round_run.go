@@ -45,7 +45,7 @@ type sharedTask struct {
 }
 
 // newRoundRun returns the run of some calls. index is the result of [numberNodes].
-func newRoundRun(calls []*call, index map[string]int) *roundRun {
+func newRoundRun(ctx context.Context, calls []*call, index map[string]int) *roundRun {
 	newest := calls[len(calls)-1].merging
 	r := &roundRun{fleet: newest.fleet, calls: calls, nodes: make([]nodeQuery, len(index)), tasks: make([][]sharedTask, len(index))}
 	known := newest.known
@@ -54,7 +54,7 @@ func newRoundRun(calls []*call, index map[string]int) *roundRun {
 		known = known.withKinds(c.merging.known.kinds)
 		operations = append(operations, c.operations...)
 	}
-	r.checker = r.fleet.newChecker(operations)
+	r.checker = r.fleet.newChecker(ctx, operations)
 	for i, c := range calls {
 		for j, p := range c.planned {
 			next := sharedTask{call: uint16(i), operation: uint16(j), distinct: r.number(c.operations[j])}

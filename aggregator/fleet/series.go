@@ -39,7 +39,7 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 		run.operations = append(run.operations, &o)
 		whole.Operations = append(whole.Operations, o.sent)
 	}
-	run.checker = s.fleet.newChecker(run.operations)
+	run.checker = s.fleet.newChecker(ctx, run.operations)
 	if err := cmp.Or(whole.Validate(), run.encode()); err != nil {
 		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
 	}

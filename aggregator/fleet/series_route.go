@@ -69,7 +69,7 @@ func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	o.route = routing.Route{}
 	o.survey = survey
 	run := seriesRun{fleet: f, operations: []*seriesOperation{&o}}
-	run.checker = f.newChecker(run.operations)
+	run.checker = f.newChecker(ctx, run.operations)
 	if err := run.encode(); err != nil {
 		return err
 	}

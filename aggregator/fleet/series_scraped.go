@@ -10,7 +10,7 @@ import (
 )
 
 // newChecker returns a checker for the operations with [eval.Operation.Checked], or nil if there are none.
-func (f *Fleet) newChecker(all []*seriesOperation) *missed.Checker {
+func (f *Fleet) newChecker(ctx context.Context, all []*seriesOperation) *missed.Checker {
 	var checked []*eval.Operation
 	for _, o := range all {
 		if o.whole.Checked {
@@ -20,7 +20,8 @@ func (f *Fleet) newChecker(all []*seriesOperation) *missed.Checker {
 	if len(checked) == 0 {
 		return nil
 	}
-	return missed.NewChecker(missed.Config{History: f.Targets, Jobs: f.Jobs, Resolution: f.Resolution, Retention: f.Retention()}, checked)
+	isServed := func(o *eval.Operation) bool { return f.Router != nil && f.Router.IsServed(ctx, o) }
+	return missed.NewChecker(missed.Config{History: f.Targets, Jobs: f.Jobs, IsServed: isServed, Resolution: f.Resolution, Retention: f.Retention()}, checked)
 }
 
 // narrowScraped implements [operation.narrow] for an operation with [eval.Operation.Checked]. It adds the zeros

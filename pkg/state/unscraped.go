@@ -29,6 +29,10 @@ type Unscraped struct {
 	Refused bool `json:"refused,omitempty"`
 	// Remote is set if the target was only assigned to the node, and so is not down with it.
 	Remote bool `json:"remote,omitempty"`
+	// Guessed is set if its monitor is refused or could not be listed. Aggregators of 9bb9f453 ignore it, and so report more.
+	Guessed bool `json:"guessed,omitempty"`
+	// Until is set if the record describes only a time before its own beginning. It is the end of that time.
+	Until int64 `json:"until,omitempty"`
 	// Why is a clause for users.
 	Why string `json:"why,omitempty"`
 }

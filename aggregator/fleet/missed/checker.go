@@ -32,6 +32,8 @@ type TargetHistory interface {
 type Config struct {
 	History TargetHistory
 	Jobs    routing.Jobs
+	// IsServed is like [routing.Router.IsServed].
+	IsServed func(*eval.Operation) bool
 	// Resolution is the agents' sampling interval, and Retention the longest retention of any agent.
 	Resolution, Retention time.Duration
 }
@@ -44,6 +46,8 @@ type Checker struct {
 	operations []*eval.Operation
 	// served caches [routing.Jobs.MayServe], which may match thousands of names.
 	served map[servedKey]bool
+	// servedOtherwise caches [Config.IsServed].
+	servedOtherwise map[*eval.Operation]bool
 }
 
 type servedKey struct {
@@ -60,7 +64,10 @@ func NewChecker(cfg Config, operations []*eval.Operation) *Checker {
 	// A series that has ended with its node would otherwise count as missing for its lifetime.
 	p := period.Of(periods...).Bounds()
 	p.From -= int64(2 * labelled.ScrapedLifetime / time.Second)
-	return &Checker{cfg: cfg, records: cfg.History.Read(p), operations: operations, served: map[servedKey]bool{}}
+	return &Checker{
+		cfg: cfg, records: cfg.History.Read(p), operations: operations,
+		served: map[servedKey]bool{}, servedOtherwise: map[*eval.Operation]bool{},
+	}
 }
 
 // NodesOn returns the sorted nodes of a route that have records of targets. They need not have an agent.
@@ -106,7 +113,7 @@ func (c *Checker) Concerns(o *eval.Operation, node string) bool {
 	return slices.ContainsFunc(c.records.Targets[node], func(t history.Target) bool {
 		m, selected := o.MissOf(t.Outline)
 		m.Why = t.Why
-		return selected && c.mayHaveSeries(o, &m)
+		return selected && !t.Guessed && c.mayHaveSeries(o, &m) // Every route has the guessed targets.
 	})
 }
 

@@ -12,6 +12,7 @@
 //
 //	node.go         choose between the node's report and assumptions
 //	overdue.go      find the misses of the targets in the history
+//	guessed.go      decide whether the target of a refused or unlisted monitor counts
 //	moves.go        find the misses of remote targets that moved while no aggregator ran
 //	absences.go     give each miss a reason, and hide it if the caller may not see it
 //	undescribed.go  keep the whole node missing only for time that no record describes

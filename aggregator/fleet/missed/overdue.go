@@ -20,7 +20,7 @@ func (n *nodeCheck) targetMisses() (all []eval.Miss) {
 			return
 		}
 		m, selected := n.operation.MissOf(t.Outline)
-		if !selected {
+		if !selected || (t.Guessed && !n.mayNeedGuessed(n.operation, t, &m)) {
 			return
 		}
 		if t.Refused {

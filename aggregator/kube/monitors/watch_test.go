@@ -82,7 +82,7 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 
 		api.SetDown(true)
 		time.Sleep(time.Minute)
-		if got := fmt.Sprint(d.Err()); !strings.Contains(got, "the watch of services fails") {
+		if got := fmt.Sprint(d.Report(func(string) bool { return true }).Problems); d.IsCurrent() || !strings.Contains(got, "changes of services are not seen") {
 			t.Errorf("without the API server: got %s", got)
 		}
 		api.SetDown(false)

@@ -88,6 +88,15 @@ func (s *Sender) Report(ctx context.Context, of Selection) (Report, error) {
 func (s *Sender) setStatuses(ctx context.Context, all []Target) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
+	members, _ := s.cfg.Members()
+	running := make(map[string]roster.Member, len(members))
+	for _, m := range members {
+		running[m.Name] = m
+	}
+	undelivered := "the agent has not received the target yet"
+	if err := s.cfg.Discovery.Err(); err != nil {
+		undelivered = fmt.Sprintf("the agent has not received the target, because this aggregator sends none: %v", err)
+	}
 	var requests errgroup.Group
 	requests.SetLimit(maxRequests)
 	for len(all) > 0 {
@@ -100,14 +109,14 @@ func (s *Sender) setStatuses(ctx context.Context, all []Target) {
 		requests.Go(func() error {
 			var statuses []targets.Status
 			err := obs.Guard(s.log, func() (err error) {
-				statuses, err = s.statusesOf(ctx, ofNode[0].Node)
+				statuses, err = s.statusesOf(ctx, ofNode[0].Node, running)
 				return err
 			})
 			if err != nil && s.cfg.IsDown(ofNode[0].Node) {
 				err = errNodeDown
 			}
 			for i := range ofNode {
-				ofNode[i].Status = statusOf(&ofNode[i], statuses, err)
+				ofNode[i].Status = statusOf(&ofNode[i], statuses, err, undelivered)
 			}
 			return nil
 		})
@@ -116,12 +125,10 @@ func (s *Sender) setStatuses(ctx context.Context, all []Target) {
 }
 
 // statusesOf returns the statuses on a node. Its errors do not name the node, which the caller may not be allowed to see.
-func (s *Sender) statusesOf(ctx context.Context, node string) ([]targets.Status, error) {
-	s.mu.Lock()
-	a := s.agents[node]
-	s.mu.Unlock()
+func (s *Sender) statusesOf(ctx context.Context, node string, running map[string]roster.Member) ([]targets.Status, error) {
+	a, isRunning := running[node]
 	switch {
-	case a == nil:
+	case !isRunning:
 		return nil, errors.New("the pod's node has no running agent")
 	case !a.Capabilities.Has(roster.CanServeScraped):
 		return nil, errors.New("the agent of the pod's node is too old to scrape; update it")
@@ -138,14 +145,15 @@ func (s *Sender) statusesOf(ctx context.Context, node string) ([]targets.Status,
 
 var errNodeDown = errors.New("the pod's node is down: Kubernetes reports it as not ready")
 
-func statusOf(t *Target, statuses []targets.Status, failure error) targets.Status {
+// statusOf returns the status of a target. undelivered is its error if the statuses lack it.
+func statusOf(t *Target, statuses []targets.Status, failure error, undelivered string) targets.Status {
 	if failure != nil && t.Remote {
 		failure = errors.New("the agent to which the target is assigned did not respond")
 	}
 	if errors.Is(failure, errNodeDown) { // Its up is 0.
 		return targets.Status{Health: targets.HealthDown, Error: failure.Error()}
 	}
-	unknown := targets.Status{Health: targets.HealthUnknown, Error: "the agent has not received the target yet"}
+	unknown := targets.Status{Health: targets.HealthUnknown, Error: undelivered}
 	if failure != nil {
 		unknown.Error = failure.Error()
 		return unknown

@@ -87,6 +87,11 @@ type agent struct {
 	last confirmation
 	// successor is the next process of the same pod, if that has started during an outage of the API server.
 	successor successor
+	// contacted is the beginning of the last update that was sent, or zero.
+	contacted time.Time
+	// sightings are those of the last reply, which arrived at sighted. [Sender.TakeSightings] clears them.
+	sightings targets.Sightings
+	sighted   time.Time
 }
 
 // New returns a sender, which sends nothing until [Sender.Run].
@@ -132,6 +137,31 @@ func (s *Sender) Undelivered(node string) bool {
 	defer s.mu.Unlock()
 	a := s.agents[node]
 	return a != nil && a.err != nil
+}
+
+// TakeSightings returns what a node's agent has reported since the last call, and the time to which the ages refer.
+func (s *Sender) TakeSightings(node string) (all targets.Sightings, at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.agents[node]
+	if a == nil {
+		return all, at
+	}
+	all = a.sightings
+	a.sightings = targets.Sightings{}
+	return all, a.sighted
+}
+
+// HasContactedAll reports whether the first update of each agent has ended. [Sender.Jobs] then has the metrics of those
+// that have responded.
+func (s *Sender) HasContactedAll() bool {
+	members, _ := s.cfg.Members()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(members, func(m roster.Member) bool {
+		a := s.agents[m.Name]
+		return a == nil || (a.contacted.IsZero() && a.Capabilities.Has(roster.CanServeScraped))
+	})
 }
 
 // Uncataloged returns the nodes whose running agents may have scraped a metric before t that [Sender.Jobs] lacks.
@@ -210,6 +240,9 @@ func (s *Sender) dueAgents() (due []*agent) {
 		if !a.isReady() {
 			continue
 		}
+		if s.cfg.Discovery.Glimpsed(m.Name, a.contacted) {
+			a.due = time.Now()
+		}
 		if !time.Now().Before(a.due) || a.err == nil && a.revision != s.cfg.Discovery.Revision(m.Name) {
 			a.busy = true
 			due = append(due, a)
@@ -223,6 +256,7 @@ func (s *Sender) dueAgents() (due []*agent) {
 func (s *Sender) update(ctx context.Context, a *agent) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	began := time.Now()
 	revision := s.cfg.Discovery.Revision(a.Name)
 	u := s.cfg.Discovery.Update(a.Name)
 	u.Hash = a.hash
@@ -245,6 +279,7 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 	if unchanged {
 		return
 	}
+	a.contacted = began
 	if err == nil && u.Hash != a.hash || err != nil && a.err == nil {
 		a.wait = 0
 	}
@@ -289,6 +324,10 @@ func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) erro
 	if err != nil {
 		return err
 	}
+	s.mu.Lock()
+	a.sightings = reply.Sightings
+	a.sighted = time.Now()
+	s.mu.Unlock()
 	fetch := func(hash string) ([]targets.Metric, error) { return s.cfg.Agents.TargetCatalog(ctx, a.Name, hash) }
 	if s.catalog.add(reply.Catalogs, fetch) {
 		s.mu.Lock()
@@ -299,6 +338,7 @@ func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) erro
 		return errOutdated
 	}
 	u.List = nil
+	u.Replaced = nil
 	a.last = confirmation{update: u, sent: sent, needsToken: needsToken}
 	return nil
 }

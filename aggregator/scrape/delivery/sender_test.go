@@ -240,3 +240,16 @@ func TestReportExplainsUnknownTargets(t *testing.T) {
 		}
 	})
 }
+
+func TestReportNamesTheWatchThatKeepsTargetsBack(t *testing.T) {
+	withSender(t, func(f *fixture) {
+		f.deploy("node-1", "shop", "a")
+		f.cfg.Discovery.SetWatchError(discovery.Pods, errors.New("timeout"))
+		f.change("node-1", func(a *fakeAgent) { a.start = time.Now() })
+		f.deploy("node-1", "shop", "b")
+		r, err := f.Report(f.t.Context(), Selection{Visible: func(string) bool { return true }})
+		if err != nil || len(r.Targets) != 2 || !strings.Contains(r.Targets[1].Status.Error, "the watch of pods fails") {
+			f.t.Errorf("got %+v and %v", r.Targets, err)
+		}
+	})
+}

@@ -52,9 +52,21 @@ type Discovery struct {
 	listedAt time.Time
 	// settled is set once they have been evaluated, and their keys have been read.
 	settled bool
-	serial  uint64
+	// podsListed is the time of the first list of Pods.
+	podsListed time.Time
+	serial     uint64
 	// revision counts the changes of lists. everywhere is that of the last change which may concern any node.
 	revision, everywhere uint64
+
+	// doubtful has the hosts that may have guessed targets, and guessRevision is the last change of those targets.
+	doubtful      map[*host]bool
+	guessRevision uint64
+
+	// deleted has the recently deleted pods. glimpses and departures are by node. All were last pruned at forgotten.
+	deleted    map[podKey]Sighting
+	glimpses   map[string]time.Time
+	departures map[string][]departure
+	forgotten  time.Time
 }
 
 // A namespace holds the objects of one namespace.
@@ -73,6 +85,9 @@ type namespace struct {
 	bindings []monitor.Binding
 	// overfull is set if bindings lacks some, because of [maxBindings].
 	overfull bool
+	// guesses has the guess of each monitor with a refusal, which may be nil. guessBindings is like bindings for the guesses.
+	guesses       map[*monitor.Monitor]*monitor.Monitor
+	guessBindings []monitor.Binding
 
 	// These mark the work that remains.
 	objectsChanged, bindingsChanged, externalsChanged bool
@@ -90,6 +105,9 @@ type object struct {
 	// the evaluation uses them.
 	parsed *monitor.Monitor
 	weight int
+	// guess is the result of [monitor.Monitor.Guess] if isGuessed is set. Only the evaluation uses them.
+	guess     *monitor.Monitor
+	isGuessed bool
 	// replaced is the current value of [monitor.Object.Replaced]. A change of labels must not parse the object again.
 	replaced bool
 }
@@ -97,6 +115,8 @@ type object struct {
 type pod struct {
 	*monitor.Pod
 	host
+	// seen is when the pod was first seen. started is when it appeared or last became ready, and is zero for the first list.
+	seen, started time.Time
 }
 
 // New returns a discovery without objects. It has no targets until [Discovery.Run].
@@ -104,6 +124,7 @@ func New(cfg Config, log *slog.Logger) *Discovery {
 	d := &Discovery{
 		cfg: cfg, log: log, namespaces: map[string]*namespace{}, nodes: map[string]*node{},
 		counts: map[*monitor.Pool]int{}, keys: map[monitor.KeyRef]*key{}, watches: newWatches(), remote: map[string]*host{},
+		doubtful: map[*host]bool{}, deleted: map[podKey]Sighting{}, glimpses: map[string]time.Time{}, departures: map[string][]departure{},
 	}
 	if cfg.ControlPlane {
 		d.builtin = monitor.ControlPlane(&d.cfg.Config)
@@ -153,10 +174,17 @@ func (d *Discovery) setPod(p *monitor.Pod) {
 	case old != nil && reflect.DeepEqual(old.Pod, p):
 		return
 	case old != nil && old.UID == p.UID && old.Node == p.Node && old.IP == p.IP:
+		if p.Ready && !old.Ready {
+			old.started = time.Now()
+		}
 		old.Pod = p // It keeps its targets until it is evaluated.
 	default:
 		d.deletePod(ns, p.Name)
-		ns.pods[p.Name] = &pod{Pod: p, host: host{namespace: p.Namespace, name: p.Name, home: p.Node, created: p.Created}}
+		added := &pod{Pod: p, host: host{namespace: p.Namespace, name: p.Name, home: p.Node, created: p.Created}, seen: time.Now()}
+		if d.watches.of(Pods).listed {
+			added.started = added.seen
+		}
+		ns.pods[p.Name] = added
 	}
 	ns.notePod(p)
 	ns.changedPods[p.Name] = true
@@ -169,7 +197,10 @@ func (d *Discovery) DeletePod(namespace, name string) {
 
 func (d *Discovery) deletePod(ns *namespace, name string) {
 	if p := ns.pods[name]; p != nil {
+		d.noteDeletion(ns, p)
+		d.noteDepartures(p, nil)
 		d.setResults(&p.host, nil)
+		d.setGuessed(&p.host, nil)
 		ns.notePod(p.Pod)
 		delete(ns.pods, name)
 		delete(ns.changedPods, name)
@@ -193,6 +224,9 @@ func (d *Discovery) ReplacePods(all []*monitor.Pod) {
 			}
 		}
 		d.watches.setListed(Pods)
+		if d.podsListed.IsZero() {
+			d.podsListed = time.Now()
+		}
 	})
 }
 
@@ -253,6 +287,9 @@ func (d *Discovery) setMonitor(o *monitor.Object) {
 	old := ns.objects[key]
 	isSameObject := old != nil && old.Created.Equal(o.Created)
 	if isSameObject && old.Spec == o.Spec {
+		if old.replaced != o.Replaced {
+			d.reviseGuesses()
+		}
 		old.replaced = o.Replaced
 		return
 	}

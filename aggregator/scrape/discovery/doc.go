@@ -12,5 +12,7 @@
 //	keys.go       the Secrets and ConfigMaps that monitors refer to
 //	list.go       the list of a node
 //	wanted.go     the targets that a node should have, including the refused ones
+//	guesses.go    the targets that refused monitors would have
+//	departures.go the pods and targets that have just gone
 //	report.go     the state of each monitor, for users
 package discovery

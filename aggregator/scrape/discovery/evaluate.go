@@ -44,6 +44,7 @@ func (d *Discovery) Run(ctx context.Context, keys KeyReader) {
 		case <-ctx.Done():
 		case <-changed:
 			sleep.For(ctx, collectFor)
+		case <-d.patienceEnds():
 		}
 	}
 }
@@ -51,6 +52,7 @@ func (d *Discovery) Run(ctx context.Context, keys KeyReader) {
 // round gives each namespace with changes a turn. It reports whether work remains.
 func (d *Discovery) round() (more bool) {
 	d.mu.Lock()
+	d.skipBrokenWatches()
 	listed := d.watches.areListed()
 	d.mu.Unlock()
 	// Monitors come first, because the bindings of any namespace may need them.
@@ -98,6 +100,10 @@ func (d *Discovery) endRound() (more bool) {
 	for _, ns := range d.namespaces {
 		more = more || ns.hasWork() || ns.objectsChanged
 	}
+	if !more && !d.awaitsKeys() {
+		d.resumeWatches()
+	}
+	d.forgetDeparted()
 	if !d.settled && d.initial != nil && len(d.initial) == 0 {
 		d.settled = !d.awaitsKeys() || time.Since(d.listedAt) >= awaitKeys
 	}
@@ -161,9 +167,14 @@ func (d *Discovery) parseMonitors(ns *namespace) {
 		weight += o.weight
 		monitors = append(monitors, o.parsed)
 	}
+	guesses := d.guessesOf(objects, monitors)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if len(guesses)+len(ns.guesses) > 0 {
+		d.reviseGuesses()
+	}
+	ns.guesses = guesses
 	ns.monitors, ns.bindingsChanged = monitors, true
 	for _, other := range d.namespaces {
 		other.bindingsChanged = other.bindingsChanged || trusted
@@ -172,6 +183,14 @@ func (d *Discovery) parseMonitors(ns *namespace) {
 
 // monitorsFor returns the monitors that may select in a namespace, in the order of their precedence. The caller holds d.mu.
 func (d *Discovery) monitorsFor(ns *namespace) (all []*monitor.Monitor) {
+	for _, owner := range d.ownersFor(ns) {
+		all = append(all, owner.monitors...)
+	}
+	return append(all, d.builtin...)
+}
+
+// ownersFor returns the namespaces whose monitors may select in a namespace. The caller holds d.mu.
+func (d *Discovery) ownersFor(ns *namespace) (all []*namespace) {
 	owners := slices.Concat(d.cfg.Trusted, []string{monitor.SystemNamespace})
 	slices.Sort(owners)
 	owners = slices.Compact(owners)
@@ -180,10 +199,10 @@ func (d *Discovery) monitorsFor(ns *namespace) (all []*monitor.Monitor) {
 	}
 	for _, name := range owners {
 		if owner := d.namespaces[name]; owner != nil {
-			all = append(all, owner.monitors...)
+			all = append(all, owner)
 		}
 	}
-	return append(all, d.builtin...)
+	return all
 }
 
 // servicesOf returns the Services that may select the pods of a namespace, sorted by name. The caller holds d.mu.
@@ -213,13 +232,15 @@ func (d *Discovery) bind(ns *namespace) {
 	}
 	ns.bindingsChanged = false
 	ns.externalsChanged = true
-	before := ns.bindings
-	ns.bindings, ns.overfull = d.bindingsOf(ns)
+	before := slices.Concat(ns.bindings, ns.guessBindings)
+	services := d.servicesOf(ns)
+	ns.bindings, ns.overfull = d.bindingsOf(ns, d.monitorsFor(ns), services)
+	ns.guessBindings, _ = d.bindingsOf(ns, d.guessesFor(ns), services)
 	differences := map[monitor.Binding]int{}
 	for _, b := range before {
 		differences[b]--
 	}
-	for _, b := range ns.bindings {
+	for _, b := range slices.Concat(ns.bindings, ns.guessBindings) {
 		differences[b]++
 	}
 	for b, difference := range differences {
@@ -234,9 +255,8 @@ func (d *Discovery) bind(ns *namespace) {
 	}
 }
 
-func (d *Discovery) bindingsOf(ns *namespace) (all []monitor.Binding, overfull bool) {
-	services := d.servicesOf(ns)
-	for _, m := range d.monitorsFor(ns) {
+func (d *Discovery) bindingsOf(ns *namespace, monitors []*monitor.Monitor, services []*monitor.Service) (all []monitor.Binding, overfull bool) {
+	for _, m := range monitors {
 		var selected []*monitor.Service
 		if m.OfServices() {
 			selected = slices.DeleteFunc(slices.Clone(services), func(s *monitor.Service) bool { return !m.SelectsService(s) })
@@ -270,17 +290,24 @@ func (d *Discovery) evaluatePod(ns *namespace) bool {
 	}
 	object := *p.Pod
 	object.Zone = d.fleet.Node(p.Node).Zone
-	bindings := ns.bindings
+	bindings, guessBindings := ns.bindings, ns.guessBindings
 	d.mu.Unlock()
 
-	var results []monitor.Result
-	d.guard(ns.name, func() { results = monitor.TargetsOf(&object, bindings) })
+	var results, guessed []monitor.Result
+	d.guard(ns.name, func() {
+		results = monitor.TargetsOf(&object, bindings)
+		guessed = monitor.TargetsOf(&object, guessBindings)
+	})
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.initial, p)
 	if ns.pods[object.Name] == p {
+		if p.Leaving {
+			d.noteDepartures(p, results)
+		}
 		d.setResults(&p.host, results)
+		d.setGuessed(&p.host, guessed)
 		if object.Zone != d.fleet.Node(p.Node).Zone {
 			ns.changedPods[p.Name] = true
 		}

@@ -133,8 +133,8 @@ func (d *Discovery) evaluateExternals(ns *namespace) {
 		return
 	}
 	ns.externalsChanged = false
-	bindings := ns.bindings
-	monitors := d.monitorsFor(ns)
+	bindings, guessBindings := ns.bindings, ns.guessBindings
+	monitors, guesses := d.monitorsFor(ns), d.guessesFor(ns)
 	ingresses := slices.Collect(maps.Values(ns.ingresses))
 	apiServer := d.apiServerFor(ns)
 	if apiServer != nil && ns.runsAPIServer() {
@@ -143,17 +143,25 @@ func (d *Discovery) evaluateExternals(ns *namespace) {
 	d.mu.Unlock()
 
 	slices.SortFunc(ingresses, func(a, b *monitor.Ingress) int { return cmp.Compare(a.Name, b.Name) })
-	var all []monitor.External
-	for _, m := range monitors {
-		all = append(all, m.Externals(ns.name, ingresses)...)
+	externalsOf := func(monitors []*monitor.Monitor, bindings []monitor.Binding) (all []monitor.External) {
+		for _, m := range monitors {
+			all = append(all, m.Externals(ns.name, ingresses)...)
+		}
+		for _, b := range bindings {
+			all = append(all, b.Externals(apiServer)...)
+		}
+		return all
 	}
-	for _, b := range bindings {
-		all = append(all, b.Externals(apiServer)...)
-	}
+	all := externalsOf(monitors, bindings)
 	if ns.name == monitor.SystemNamespace {
 		d.setClaimed(all)
 	}
-	d.setExternals(ns, groupByName(ns.name, all))
+	hosts := groupByName(ns.name, all)
+	for _, e := range externalsOf(guesses, guessBindings) {
+		hosts[e.Name] = cmp.Or(hosts[e.Name], &host{})
+		hosts[e.Name].guessed = append(hosts[e.Name].guessed, e.Result)
+	}
+	d.setExternals(ns, hosts)
 }
 
 func (d *Discovery) setClaimed(all []monitor.External) {
@@ -220,10 +228,12 @@ func (d *Discovery) setExternals(ns *namespace, found map[string]*host) {
 		h.zone = next.zone
 		h.created = next.created
 		d.setResults(h, next.results)
+		d.setGuessed(h, next.guessed)
 	}
 	for name, h := range ns.externals {
 		if found[name] == nil {
 			d.setResults(h, nil)
+			d.setGuessed(h, nil)
 			delete(ns.externals, name)
 		}
 	}

@@ -15,6 +15,8 @@ type host struct {
 	home, zone string
 	created    time.Time
 	results    []monitor.Result
+	// guessed has the results of the guesses of refused monitors.
+	guessed []monitor.Result
 	// on is the node whose list has the results, since the time placed. It is nil without results, and until the first assignment.
 	on     *node
 	placed time.Time
@@ -131,7 +133,9 @@ func (d *Discovery) count(results []monitor.Result, by int) {
 		switch n := d.counts[r.Pool]; {
 		case n == 0:
 			delete(d.counts, r.Pool)
+			d.guessRevision = d.revision
 		case n == 1 && by > 0:
+			d.guessRevision = d.revision
 			d.wantKeys(r.Pool)
 		}
 	}

@@ -28,7 +28,7 @@ var (
 )
 
 // A Revision changes whenever the list of a node or its credentials may have changed.
-type Revision struct{ node, everywhere uint64 }
+type Revision struct{ node, everywhere, guesses uint64 }
 
 // Revision returns that of a node.
 func (d *Discovery) Revision(node string) Revision {
@@ -37,6 +37,9 @@ func (d *Discovery) Revision(node string) Revision {
 	r := Revision{everywhere: d.everywhere}
 	if n := d.nodes[node]; n != nil {
 		r.node = n.revision
+	}
+	if node == NoNode {
+		r.guesses = d.guessRevision
 	}
 	return r
 }
@@ -59,7 +62,12 @@ func (d *Discovery) Update(node string) targets.Update {
 	if !lastAssigned.IsZero() {
 		u.AssignedFor = time.Since(lastAssigned)
 	}
-	u.Serial = d.serial
+	if d.watches.areCurrent() { // Otherwise, the list of any other aggregator takes precedence.
+		u.Serial = d.serial
+	}
+	u.List.Unlisted = d.watches.unlisted()
+	u.WatchedFor = time.Since(d.podsListed)
+	u.Replaced = d.replaced(node)
 	if len(u.List.Targets) > 0 {
 		u.List.Reserved = d.cfg.Reserved
 	}

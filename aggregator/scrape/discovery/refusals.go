@@ -22,7 +22,7 @@ type Refusal struct {
 func (d *Discovery) Refusals() (all []Refusal, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.settled || d.watches.err() != nil {
+	if !d.settled || !d.watches.areCurrent() {
 		return nil, false
 	}
 	ofHosts := d.refusalsOfHosts()

@@ -20,10 +20,13 @@ type Wanted struct {
 	Interval time.Duration
 	// Refusal is the reason why it is not in the list of its node, or empty.
 	Refusal string
+	// Guessed is set if its monitor is refused or could not be listed. It then also has a Refusal.
+	Guessed bool
 }
 
 // Wanted returns the targets in the list of a node, and those that the list lacks because of Rollcall's own limits or
 // of credentials that it cannot read. It omits those that their monitor excludes, or that its namespace may not have.
+// [NoNode] also has all guessed targets.
 func (d *Discovery) Wanted(node string) (all []Wanted) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -50,6 +53,9 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 		}
 		all = append(all, w)
 	})
+	if node == NoNode {
+		all = append(all, d.guessedTargets()...)
+	}
 	return all
 }
 

@@ -9,8 +9,9 @@
 //     of the kind [state.KindUnscraped], which aggregators hand over and store with the cluster log. So are the
 //     additions and removals of targets near a pause of their agent.
 //
-// Nothing is recorded while no aggregator runs, or beyond the budget of the change logs. A result that lies wholly in
-// such a time lacks the targets without an agent, and has no warning.
+// Agents report the targets and the new pods that they have seen. That corrects both records after a watch has stalled, or after
+// no aggregator has run. Nothing else is recorded for such a time, or beyond the budget of the change logs. A result that
+// lies wholly in it lacks the targets without an agent, and has no warning.
 //
 // All times are in Unix seconds.
 package history

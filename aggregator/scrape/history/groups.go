@@ -125,7 +125,9 @@ func (g *Groups) replace(node string, ended []Target, current map[targetKey]*ent
 		g.place(node, t)
 	}
 	for _, e := range current {
-		g.place(node, e.Target)
+		if !e.Guessed {
+			g.place(node, e.Target)
+		}
 	}
 }
 

@@ -26,7 +26,8 @@ const (
 // Discovery lists the targets of each node. *discovery.Discovery implements it.
 type Discovery interface {
 	Settled() bool
-	Err() error
+	IsCurrent() bool
+	Sighting(namespace, pod string) (_ discovery.Sighting, ok bool)
 	Revision(node string) discovery.Revision
 	Wanted(node string) []discovery.Wanted
 	AssignedTo(host string) (node string)
@@ -48,6 +49,10 @@ type Config struct {
 	Agent func(node string) error
 	// Undelivered reports whether the running agent of a node has not accepted its last list.
 	Undelivered func(node string) bool
+	// Sightings returns what the agent of a node has reported since the last call, and when.
+	Sightings func(node string) (targets.Sightings, time.Time)
+	// Restoring reports whether the records of earlier aggregators may still arrive.
+	Restoring func() bool
 	// Searching returns an error while the agents may not have found this aggregator yet.
 	Searching func() error
 	// Watch returns a function that waits until a time, or until the results of Discovery, Agent or Undelivered may have
@@ -66,6 +71,8 @@ type Target struct {
 	Refused bool
 	// Remote is set if it was only assigned to the node.
 	Remote bool
+	// Guessed is set if its monitor is refused or could not be listed. It belongs to [AnyNode], and to no [Group].
+	Guessed bool
 	// Why is the reason why it was not scraped, if that is known.
 	Why string
 }
@@ -75,6 +82,8 @@ type History struct {
 	cfg    Config
 	logger *logger
 	groups Groups
+	// created is when the process began to load its targets.
+	created int64
 
 	mu    sync.RWMutex
 	nodes map[string]*node
@@ -100,12 +109,14 @@ type node struct {
 	// the stored series would suggest that all that time is missing.
 	moves    []record
 	turnover turnover
+	// loggedWaits has the time at which the wait of each pod was logged, by its namespace and name.
+	loggedWaits map[[2]string]int64
 }
 
 // New returns an empty history, which records nothing until [History.Run].
 func New(cfg Config) *History {
 	return &History{
-		cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{},
+		cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{}, created: time.Now().Unix(),
 		groups: Groups{groups: map[groupKey]*placedGroup{}},
 	}
 }
@@ -133,7 +144,7 @@ func (h *History) Run(ctx context.Context) {
 // matters only once its agent has left the roster.
 func (h *History) isSteady() bool {
 	for _, n := range h.nodes {
-		lacksAgent := !n.hasAgent && len(n.current)+len(n.ended) > 0
+		lacksAgent := n.name != AnyNode && !n.hasAgent && len(n.current)+len(n.ended) > 0
 		isDoubted := n.hasAgent && n.doubtedSince != 0
 		if lacksAgent || isDoubted || n.down.exists() || n.awaitsRecord() {
 			return false
@@ -167,8 +178,9 @@ func (h *History) update(now int64) {
 		h.updateTargets(n, now)
 		h.updateRecords(n, now)
 		h.updateDoubt(n, now)
+		h.updateSightings(n, now)
 	}
-	h.groups.commit(now, h.cfg.Discovery.Err() == nil)
+	h.groups.commit(now, h.cfg.Discovery.IsCurrent())
 	h.logger.commit(now)
 	h.locked(func() {
 		if h.since == 0 {
@@ -189,6 +201,13 @@ func (h *History) locked(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f()
+}
+
+// IsLoaded reports whether the history has the first targets.
+func (h *History) IsLoaded() bool {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	return h.since != 0
 }
 
 // Recent returns the targets of a node, and the time for which they are all.

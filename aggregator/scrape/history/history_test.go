@@ -26,18 +26,38 @@ type cluster struct {
 	undelivered  bool
 	ready        state.Condition
 	log          map[state.Ref]*state.History
+	// watched is the time for which earlier aggregators have kept the log.
+	watched period.Set
+	// sighting describes any pod. The agent has reported sightings at the time sighted.
+	sighting  discovery.Sighting
+	sightings targets.Sightings
+	sighted   time.Time
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
 	t.Helper()
 	synctest.Test(t, func(*testing.T) {
 		c := &cluster{epoch: time.Now().Unix(), log: map[state.Ref]*state.History{}, ready: state.Condition{Type: "Ready", Status: "True"}}
-		c.history = New(Config{Discovery: c, Objects: c, Log: c, Agent: func(string) error { return c.agent }, Undelivered: func(string) bool { return c.undelivered }})
+		c.history = New(Config{
+			Discovery: c, Objects: c, Log: c, Agent: func(string) error { return c.agent }, Undelivered: func(string) bool { return c.undelivered },
+			Sightings: c.takeSightings, Restoring: func() bool { return false },
+		})
 		test(c)
 	})
 }
 
-func (c *cluster) Err() error                         { return c.watch }
+func (c *cluster) Sighting(string, string) (discovery.Sighting, bool) {
+	return c.sighting, !c.sighting.First.IsZero()
+}
+
+func (c *cluster) takeSightings(node string) (all targets.Sightings, _ time.Time) {
+	if node != AnyNode {
+		all = c.sightings
+	}
+	return all, c.sighted
+}
+
+func (c *cluster) IsCurrent() bool                    { return c.watch == nil }
 func (c *cluster) Settled() bool                      { return true }
 func (c *cluster) Revision(string) discovery.Revision { return discovery.Revision{} }
 func (c *cluster) AssignedTo(string) string           { return discovery.NoNode }
@@ -68,6 +88,7 @@ func (c *cluster) Set(ref state.Ref, o *state.Object) {
 }
 
 func (c *cluster) Read(*state.Filter) (log state.Log) {
+	log.Watched = c.watched
 	for _, ref := range slices.SortedFunc(maps.Keys(c.log), state.Ref.Compare) {
 		log.Histories = append(log.Histories, *c.log[ref])
 	}

@@ -21,6 +21,7 @@ const (
 	// maxRecords limits the current records of the targets of a namespace. One record stands for all others.
 	maxRecords = 1000
 	whyTooMany = "the namespace has too many targets that are not scraped to list them; see kubectl rollcall targets"
+	whyLoading = "this aggregator has not loaded the monitors and their targets yet"
 	// maxChanges limits the changes of a namespace's targets that are logged in an hour, so that they displace no other records.
 	maxChanges = 500
 	// maxMoves is the further room for moves. It suffices for two full nodes.
@@ -109,16 +110,32 @@ func (l *logger) keepTarget(r *record, node, namespace string, t Target) {
 	}
 	l.end(r)
 	if l.counts[namespace] == maxRecords {
-		l.overflowing[namespace] = true
+		l.overflowing[namespace] = l.overflowing[namespace] || !t.Guessed
 		return
 	}
-	u := &state.Unscraped{
-		Node: node, Since: t.From, FirstScrape: t.FirstScrape, Interval: seconds(t.Interval),
-		Fixed: string(t.Fixed), Refused: t.Refused, Remote: t.Remote, Why: t.Why,
-	}
-	l.begin(r, namespace, t.Labels, u)
+	l.begin(r, namespace, t.Labels, unscrapedOf(node, t))
 	r.counted = true
 	l.counts[namespace]++
+}
+
+// addPast records that a target of a pod in a namespace was not scraped in a period that has ended. It must follow the first commit.
+func (l *logger) addPast(namespace string, t Target) {
+	if l.changes[namespace] >= maxChanges {
+		return
+	}
+	l.changes[namespace]++
+	u := unscrapedOf(AnyNode, t)
+	u.Until = t.To
+	var r record
+	l.begin(&r, namespace, t.Labels, u)
+	l.end(&r)
+}
+
+func unscrapedOf(node string, t Target) *state.Unscraped {
+	return &state.Unscraped{
+		Node: node, Since: t.From, FirstScrape: t.FirstScrape, Interval: seconds(t.Interval),
+		Fixed: string(t.Fixed), Refused: t.Refused, Remote: t.Remote, Guessed: t.Guessed, Why: t.Why,
+	}
 }
 
 // end ends a record, if there is one.
@@ -144,8 +161,8 @@ func (l *logger) commit(now int64) {
 			delete(l.overflows, namespace)
 		}
 	}
-	for namespace := range l.overflowing {
-		if l.overflows[namespace] == nil {
+	for namespace, overflows := range l.overflowing {
+		if overflows && l.overflows[namespace] == nil {
 			all := targets.OutlineOfPod(namespace, "")
 			l.overflows[namespace] = new(record)
 			l.begin(l.overflows[namespace], namespace, all.Labels, &state.Unscraped{Since: now, Fixed: string(all.Fixed), Refused: true, Why: whyTooMany})
@@ -178,10 +195,14 @@ type Records struct {
 	Breaks period.Set
 }
 
-// Read returns the records that overlap a period.
+// readLog returns the log since the start of a period, because a record may describe time before its own beginning.
+func (h *History) readLog(p period.Period) state.Log {
+	return h.cfg.Log.Read(&state.Filter{Period: period.Period{From: p.From, To: math.MaxInt64}, Kinds: []state.Kind{state.KindUnscraped}})
+}
+
+// Read returns the records that overlap a period. Until the history is loaded, a guessed target stands for all others.
 func (h *History) Read(p period.Period) Records {
-	// A record may describe time before its own beginning.
-	log := h.cfg.Log.Read(&state.Filter{Period: period.Period{From: p.From, To: math.MaxInt64}, Kinds: []state.Kind{state.KindUnscraped}})
+	log := h.readLog(p)
 	all := Records{
 		Targets: map[string][]Target{}, Down: map[string]period.Set{}, Changes: map[string][]eval.TargetChange{},
 		Complete: withoutBreaks(log.Watched),
@@ -208,7 +229,7 @@ func (h *History) Read(p period.Period) Records {
 		}
 		during := period.Period{From: u.Since, To: forever}
 		if end := log.Histories[i].Ended(); end != 0 {
-			during.To = end
+			during.To = cmp.Or(u.Until, end)
 		}
 		if u.Down && u.Since < p.To+targets.NoticeSeconds { // It applies from the node's last scrape on.
 			all.Down[u.Node] = all.Down[u.Node].Union(period.Of(during))
@@ -221,13 +242,17 @@ func (h *History) Read(p period.Period) Records {
 			b.Add(pair[0], pair[1])
 		}
 		outline := targets.Outline{Labels: b.Labels(), Fixed: targets.Fixed(u.Fixed)}
-		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Remote: u.Remote, Why: u.Why}
+		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Remote: u.Remote, Guessed: u.Guessed, Why: u.Why}
 		first.note(u.Node, t, log.Histories[i].Versions[0].At)
 		if t.From < p.To {
 			all.Targets[u.Node] = append(all.Targets[u.Node], t)
 		}
 	}
 	first.apply(all.Targets)
+	if !h.IsLoaded() {
+		loading := Target{Period: period.Period{From: h.created, To: forever}, Refused: true, Guessed: true, Why: whyLoading}
+		all.Targets[AnyNode] = append(all.Targets[AnyNode], loading)
+	}
 	for _, changes := range all.Changes {
 		slices.SortStableFunc(changes, func(a, b eval.TargetChange) int { return cmp.Compare(a.At, b.At) })
 	}

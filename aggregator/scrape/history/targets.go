@@ -57,7 +57,9 @@ func (h *History) updateTargets(n *node, now int64) {
 			h.logRemoval(n, e)
 			t := e.Target
 			t.To = now
-			ended = append(ended, t)
+			if !t.Guessed { // Its record has all its time.
+				ended = append(ended, t)
+			}
 		}
 	}
 	h.groups.replace(n.name, ended, current)
@@ -99,13 +101,14 @@ func (h *History) logRemoval(n *node, e *entry) {
 func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	t := Target{Period: period.Period{From: now, To: forever}, Outline: w.Outline, Interval: w.Interval, Refused: w.Refusal != "", Why: w.Refusal}
 	t.Remote = w.Host != ""
+	t.Guessed = w.Guessed
 	t.FirstScrape = now
 	// A new target is due within an interval. One that has only changed, or that precedes this process, is overdue at once.
 	switch {
 	case h.since == 0:
 		t.From -= seconds(t.Interval + targets.Grace)
 		t.FirstScrape = t.From
-	case n.had(w.Outline), t.Remote && t.Refused: // A remote target may come from another node.
+	case t.Guessed, t.Remote && t.Refused, n.had(w.Outline): // The first two may come from another node.
 		t.From -= seconds(t.Interval)
 	case !t.Refused:
 		t.FirstScrape = targets.NextScrape(w.ID, w.Interval, time.Unix(now, 0).Add(targets.DeliveredWithin)).Unix() + 1

@@ -16,10 +16,15 @@ const (
 	slowInterval, slowTimeout = 5 * time.Minute, 30 * time.Second
 )
 
+const annotatedServicesJob = "kubernetes-service-endpoints"
+
+// AnnotatedServicesPool is a prefix of the names of the pools of annotated Services.
+const AnnotatedServicesPool = "annotation/" + annotatedServicesJob
+
 // Annotations returns the monitors of the pods and the Services with the annotation prometheus.io/scrape. Their jobs and
 // labels are those of the Helm chart prometheus.
 func Annotations(cfg *Config) []*Monitor {
-	const pods, services = "kubernetes-pods", "kubernetes-service-endpoints"
+	const pods, services = "kubernetes-pods", annotatedServicesJob
 	return []*Monitor{
 		annotated(cfg, pods, ofPods), annotated(cfg, services, ofServices),
 		annotated(cfg, pods+slowSuffix, ofPods), annotated(cfg, services+slowSuffix, ofServices),
@@ -64,7 +69,7 @@ func annotated(cfg *Config, job string, of subject) *Monitor {
 
 // builtinPool adds the only pool of a monitor without an object.
 func builtinPool(m *Monitor, scheme string, ofTargets, ofMetrics []targets.Rule) *Pool {
-	p := &Pool{Monitor: m, Name: strings.ToLower(string(m.Kind)) + "/" + m.Name}
+	p := &Pool{Monitor: m, Name: m.Kind.PoolPrefix() + m.Name}
 	p.scheme, p.path = scheme, "/metrics"
 	p.interval, p.timeout = m.cfg.Interval, min(defaultTimeout, m.cfg.Interval)
 	p.settings = targets.Pool{HonorTimestamps: true, FollowRedirects: true}

@@ -129,8 +129,11 @@ func (m *Monitor) parse(o *Object) error {
 
 // PoolPrefix returns the part that the names of an object's pools share.
 func (m *Monitor) PoolPrefix() string {
-	return strings.ToLower(string(m.Kind[:1])) + string(m.Kind[1:]) + "/" + m.Namespace + "/" + m.Name
+	return m.Kind.PoolPrefix() + m.Namespace + "/" + m.Name
 }
+
+// PoolPrefix returns the part that the names of all pools of a kind share.
+func (k Kind) PoolPrefix() string { return strings.ToLower(string(k[:1])) + string(k[1:]) + "/" }
 
 // check refuses the values that Rollcall does not support.
 func (m *Monitor) check(s *spec, endpoints int) error {

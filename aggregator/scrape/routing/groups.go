@@ -40,6 +40,21 @@ func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.
 	return m, nil
 }
 
+// IsServed reports whether a recent target that an operation may select has served its metric.
+func (r *Router) IsServed(ctx context.Context, o *eval.Operation) bool {
+	s := r.newSelector(o)
+	groups, _ := r.cfg.Groups.All()
+	for i := 0; i < len(groups) && ctx.Err() == nil; i++ {
+		g := &groups[i]
+		namespace := g.Labels.Get(model.NamespaceLabel)
+		job := g.Labels.Get(targets.JobLabel)
+		if s.chanceOf(g) == likely && job != "" && s.jobs.IsKnown(namespace, job, g.Pod) {
+			return true
+		}
+	}
+	return false
+}
+
 // A selector is an operation that is compared with groups.
 type selector struct {
 	*eval.Operation

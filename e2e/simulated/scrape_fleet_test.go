@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/monitors"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -39,6 +43,10 @@ type scraping struct {
 	apps        sync.Map // *application by address
 	// maxNamespaceSeries is the limit of the agents, from their next start on. 0 means none.
 	maxNamespaceSeries int
+	// deployed has the pods of all applications, including the deleted ones.
+	deployed []*core.Pod
+	// podMonitorsFail makes their list fail in the aggregators that start from now on.
+	podMonitorsFail bool
 }
 
 // An application is a pod that serves metrics at the port http.
@@ -96,7 +104,11 @@ func (s *scraping) discover(env app.Env) (*discovery.Discovery, *monitors.PodSto
 	s.discoveries = append(s.discoveries, d)
 	d.ReplaceServices(nil)
 	d.ReplaceMonitors(discovery.ServiceMonitors, nil)
-	d.ReplaceMonitors(discovery.PodMonitors, s.monitors)
+	if s.podMonitorsFail {
+		d.SetWatchError(discovery.PodMonitors, errors.New("conversion failed"))
+	} else {
+		d.ReplaceMonitors(discovery.PodMonitors, s.monitors)
+	}
 	noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 	return d, monitors.New(monitors.Config{Discovery: d}, nil, env.Log).Pods(), func(ctx context.Context) { d.Run(ctx, noKeys) }
 }
@@ -180,6 +192,7 @@ func (f *fleet) deploy(node, namespace, name string) *application {
 		Spec:       core.PodSpec{NodeName: node, Containers: []core.Container{{Name: "app", Ports: []core.ContainerPort{{Name: "http", ContainerPort: 8080}}}}},
 		Status:     core.PodStatus{Phase: core.PodRunning, PodIP: a.address.Addr().String()},
 	})
+	f.scraping.deployed = append(f.scraping.deployed, f.pods[a.pod])
 	a.entity = f.nodes[node].add(a.pod+"/"+uid, "app", schedule{10, 0})
 	return a
 }
@@ -191,4 +204,37 @@ func (f *fleet) undeploy(a *application) {
 	_ = a.server.Close()
 	a.end()
 	f.forget(a.pod)
+}
+
+// stall keeps the additions and deletions of applications from an aggregator, without an error. resume delivers them at once.
+func (f *fleet) stall(a *aggregator) (resume func()) {
+	all, before, earlier := f.apis, maps.Clone(f.pods), len(f.scraping.deployed)
+	f.apis = slices.DeleteFunc(slices.Clone(all), func(api *watchertest.Server) bool { return api == a.api })
+	return func() {
+		f.apis = all
+		for _, p := range f.scraping.deployed[earlier:] {
+			a.api.Set(p.DeepCopy())
+			before[p.Namespace+"/"+p.Name] = p
+		}
+		for name, p := range before {
+			if f.pods[name] == nil {
+				a.api.Remove(p)
+			}
+		}
+		synctest.Wait()
+	}
+}
+
+// withoutAggregators stops all aggregators, and starts them again after calling during.
+func (c *churn) withoutAggregators(during func()) {
+	c.log("stop all aggregators")
+	for _, a := range c.all {
+		a.close()
+	}
+	during()
+	c.log("start all aggregators")
+	for _, a := range c.all {
+		a.start()
+	}
+	synctest.Wait()
 }

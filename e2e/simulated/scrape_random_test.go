@@ -3,7 +3,6 @@ package simulated
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -50,6 +49,7 @@ func testScrapedResultsAreTrueAndAvailable(t *testing.T, seed uint64) {
 			s.scaleDown, s.loseNode, s.destroyNode,
 			func() { s.updateAgents(true) }, func() { s.updateAgents(false) },
 			s.stopAgent, s.crashAgent, s.updateAggregators, s.useAgentlessNode, s.exceedLimit,
+			s.editMonitor, s.stallWatch, s.stopAggregators,
 		}
 		for _, i := range s.random.Perm(len(events)) {
 			events[i]()
@@ -75,6 +75,8 @@ type turnover struct {
 	outdated []*trueTarget
 	// ruledOut counts the queries for which routing has omitted a node because of the metrics of its jobs.
 	ruledOut int
+	// stalled is an aggregator whose watches stall, or nil. It cannot know that yet, and so gets no queries.
+	stalled *aggregator
 }
 
 func (s *turnover) jobs() []*scrapedJob {
@@ -87,8 +89,7 @@ func (s *turnover) prepare(c *churn) {
 	s.enableScraping()
 	s.scraping.maxNamespaceSeries = namespaceSeries
 	for _, j := range s.jobs() {
-		const spec = `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "%v", "honorLabels": %t}]}`
-		s.monitor(j.namespace, j.name, fmt.Sprintf(spec, j.interval, j.reportsOn != ""))
+		s.applyMonitor(j)
 	}
 	for range 5 {
 		s.newNode().start()
@@ -96,6 +97,11 @@ func (s *turnover) prepare(c *churn) {
 	s.join(agentless)
 	s.expected.set(agentless, false)
 	s.setReady(agentless, core.ConditionTrue)
+}
+
+func (s *turnover) applyMonitor(j *scrapedJob) {
+	const endpoint = `{"port": "http", "interval": "%v", "honorLabels": %t, "relabelings": [{"targetLabel": "edits", "replacement": "%d"}]}`
+	s.monitor(j.namespace, j.name, `{"selector": {}, "podMetricsEndpoints": [`+fmt.Sprintf(endpoint, j.interval, j.reportsOn != "", j.edits)+`]}`)
 }
 
 // begin starts the applications, and waits for their first scrapes.
@@ -121,7 +127,7 @@ func (s *turnover) poll(d time.Duration) {
 	for end := s.now() + d; s.now() < end; {
 		s.wait(min(pollEvery, max(end-s.now(), time.Second)))
 		a := pickOne(s, s.all...)
-		if s.get(a, "/readyz").Code == http.StatusOK {
+		if a != s.stalled && a.isReady() {
 			s.judgeAndCount(a, s.randomQuery())
 			if s.random.IntN(dashboardOdds) == 0 {
 				s.judgeTogether(a, s.randomDashboard())
@@ -207,11 +213,16 @@ func (s *turnover) podsOn(node string) []*trueTarget {
 }
 
 func (s *turnover) startPod(j *scrapedJob, node string) *trueTarget {
-	t := &trueTarget{scrapedJob: j, pod: fmt.Sprintf("%s-%03d", j.name, len(s.targets)), node: node, born: s.now()}
+	pod := fmt.Sprintf("%s-%03d", j.name, len(s.targets))
+	return s.addTarget(j, pod, node, s.deploy(node, j.namespace, pod))
+}
+
+// addTarget adds a target that serves the requests of an application from now on.
+func (s *turnover) addTarget(j *scrapedJob, pod, node string, app *application) *trueTarget {
+	t := &trueTarget{scrapedJob: j, app: app, pod: pod, node: node, born: s.now(), edits: j.edits}
 	t.deleted = notYet
 	t.died = notYet
 	t.reported = notYet
-	t.app = s.deploy(node, j.namespace, t.pod)
 	t.app.serves(t.serve)
 	s.targets = append(s.targets, t)
 	return t
@@ -223,6 +234,9 @@ func (s *turnover) deletePod(t *trueTarget) {
 		return
 	}
 	t.deleted = s.now()
+	for _, other := range s.podsWhere(func(other *trueTarget) bool { return other.scrapedJob == t.scrapedJob }) {
+		t.replacedBy = max(t.replacedBy, other.born+watchDelay+firstScrapeWithin*t.interval+rounding)
+	}
 	t.app.end()
 	s.forget(t.app.pod)
 	time.AfterFunc(watchDelay, func() { _ = t.app.server.Close() })
@@ -428,6 +442,43 @@ func (s *turnover) updateAggregators() {
 		s.log("restart " + a.name)
 		a.restart()
 		s.poll(s.between(15*time.Second, 40*time.Second))
+	}
+}
+
+// stopAggregators stops all aggregators for less than the time between two confirmations. A pod starts meanwhile.
+func (s *turnover) stopAggregators() {
+	s.withoutAggregators(func() {
+		s.wait(s.between(time.Second, 10*time.Second))
+		s.startPod(s.web, pickOne(s, s.schedulable...))
+		s.wait(s.between(25*time.Second, 50*time.Second))
+	})
+}
+
+// stallWatch stalls the watches of one aggregator, while a pod comes and goes.
+func (s *turnover) stallWatch() {
+	s.stalled = pickOne(s, s.all...)
+	s.log("stall the watches of " + s.stalled.name)
+	resume := s.stall(s.stalled)
+	brief := s.startPod(s.database, pickOne(s, s.schedulable...))
+	s.poll(s.between(20*time.Second, 80*time.Second))
+	s.deletePod(brief)
+	s.poll(s.between(0, 10*time.Second))
+	resume()
+	s.wait(watchDelay)
+	s.stalled = nil
+}
+
+// editMonitor changes a label of a job's targets.
+func (s *turnover) editMonitor() {
+	j := pickOne(s, s.jobs()...)
+	s.log("edit the monitor of " + j.name)
+	j.edits++
+	s.applyMonitor(j)
+	s.wait(time.Second) // The agents then have the new targets.
+	for _, t := range s.podsWhere(func(t *trueTarget) bool { return t.scrapedJob == j }) {
+		t.deleted = s.now()
+		t.heir = s.addTarget(j, t.pod, t.node, t.app)
+		t.heir.age = t.age + s.now() - t.born
 	}
 }
 

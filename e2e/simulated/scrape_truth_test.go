@@ -43,6 +43,8 @@ type scrapedJob struct {
 	gauge, counter  string
 	// reportsOn, if not empty, is the namespace that a trusted job with honorLabels gives its series.
 	reportsOn string
+	// edits counts the edits of its monitor. Each changes a label of its targets.
+	edits int
 }
 
 func (j *scrapedJob) label() string { return j.namespace + "/" + j.name }
@@ -57,6 +59,13 @@ type trueTarget struct {
 	born, deleted time.Duration
 	// died is when its node went down, and reported when Kubernetes reported that or deleted the Node.
 	died, reported time.Duration
+	// age is that of its pod when it was born, and edits counts the edits of its monitor until then.
+	age   time.Duration
+	edits int
+	// heir is the target that an edit of the monitor has put in its place, or nil.
+	heir *trueTarget
+	// replacedBy is when the newest pod of its job must have been scraped, as of its deletion. Its series may last until then.
+	replacedBy time.Duration
 
 	mu       sync.Mutex
 	requests []servedScrape
@@ -77,7 +86,7 @@ type servedScrape struct {
 func (t *trueTarget) serve(age time.Duration) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := servedScrape{at: t.born + age, value: 100 + age.Seconds() + age.Seconds()*age.Seconds()/1000, discarded: t.oversized}
+	s := servedScrape{at: t.born - t.age + age, value: 100 + age.Seconds() + age.Seconds()*age.Seconds()/1000, discarded: t.oversized}
 	t.requests = append(t.requests, s)
 	var own string
 	if t.reportsOn != "" {
@@ -116,7 +125,7 @@ func (t *trueTarget) labels(metric string) labels.Labels {
 	if t.reportsOn != "" && metric != "up" {
 		namespace = t.reportsOn
 	}
-	return labels.FromStrings("__name__", metric, "namespace", namespace, "job", t.label(), "pod", t.pod, "container", "app")
+	return labels.FromStrings("__name__", metric, "namespace", namespace, "job", t.label(), "pod", t.pod, "container", "app", "edits", fmt.Sprint(t.edits))
 }
 
 // served returns all scrapes, and saved those that no crash can have lost.
@@ -174,6 +183,9 @@ type ending struct{ down, removed time.Duration }
 // earliestEnding returns the earliest ending that a result may have at the time now.
 func (t *trueTarget) earliestEnding(now time.Duration) ending {
 	e := ending{down: notYet, removed: t.deleted - rounding}
+	if t.heir != nil {
+		e.removed = t.heir.firstScrapeOr(t.heir.earliestEnding(now).removed)
+	}
 	if t.reported <= now {
 		e.down = t.died - unsavedFor
 	}
@@ -186,11 +198,21 @@ func (t *trueTarget) earliestEnding(now time.Duration) ending {
 // latestEnding returns the latest ending that a result may have at the time now. Prometheus notices both events at its
 // next scrape, which may be late.
 func (t *trueTarget) latestEnding(now time.Duration) ending {
-	e := ending{down: notYet, removed: t.scheduledAfter(t.deleted+watchDelay) + scrapeGrace}
+	e := ending{down: notYet, removed: max(t.scheduledAfter(t.deleted+watchDelay)+scrapeGrace, t.replacedBy)}
+	if t.heir != nil {
+		e.removed = t.heir.firstScrapeOr(t.heir.latestEnding(now).removed)
+	}
 	if t.reported+watchDelay <= now {
 		e.down = max(t.scheduledAfter(t.died), t.died+unsavedFor)
 	}
 	return e
+}
+
+func (t *trueTarget) firstScrapeOr(otherwise time.Duration) time.Duration {
+	if served := t.served(); len(served) > 0 {
+		return served[0].at
+	}
+	return otherwise
 }
 
 // scheduledAfter returns the first time after at that is a whole number of intervals after the last scrape.

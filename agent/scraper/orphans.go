@@ -126,15 +126,11 @@ func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, 
 		heir.open.adopt(markers)
 		return
 	}
-	end := time.Now().Add(min(next.Within, maxSuccession))
-	switch {
-	case removed.Remote: // Its markers have the end of its retirement.
+	if removed.Remote { // Its markers have the end of its retirement.
 		s.storeMarkers(markers, storableTime(time.Time{}, time.Now()))
-	case next.Awaited:
-		s.awaitSuccessor(removed, markers, end)
-	default:
-		s.storeMarkers(markers, end)
+		return
 	}
+	s.endWithSuccession(removed, markers, next)
 }
 
 // heirOf returns the loop whose next scrape ends or continues the series of a removed target, or nil. Editing a monitor

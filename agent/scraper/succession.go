@@ -1,9 +1,11 @@
 package scraper
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -25,9 +27,19 @@ func (p *predecessor) isSucceededBy(l *loop) bool {
 	return isOfWorkload && t.Pool == p.Pool && of.skipped == nil
 }
 
-// awaitSuccessor keeps the series of a removed target open for a while.
-func (s *Scraper) awaitSuccessor(removed *targets.Target, markers []labelled.Sample, until time.Time) {
-	s.predecessors = append(s.predecessors, predecessor{removed, markers, until})
+// endWithSuccession ends the series of a removed target as late as next requires.
+func (s *Scraper) endWithSuccession(removed *targets.Target, markers []labelled.Sample, next targets.Succession) {
+	now := time.Now()
+	end := now.Add(min(next.Within, maxSuccession))
+	isUnscraped := slices.ContainsFunc(markers, func(m labelled.Sample) bool { return m.Labels.Get(model.NameLabel) == targets.MarkerMetric })
+	switch {
+	case isUnscraped: // Results would only go on reporting it.
+		s.storeMarkers(markers, now)
+	case next.Awaited:
+		s.predecessors = append(s.predecessors, predecessor{removed, markers, end})
+	default:
+		s.storeMarkers(markers, end)
+	}
 }
 
 // settlePredecessors passes the series of each predecessor to its successor, or ends them if the wait is over.
@@ -41,7 +53,7 @@ func (s *Scraper) settlePredecessors() {
 		}
 		switch {
 		case successor == nil && time.Now().Before(p.until):
-			s.awaitSuccessor(p.Target, p.markers, p.until)
+			s.predecessors = append(s.predecessors, p)
 		case successor != nil && successor.status.Load().Health != targets.HealthUp:
 			successor.open.adopt(p.markers)
 		default:

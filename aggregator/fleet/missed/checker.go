@@ -121,7 +121,7 @@ func (c *Checker) Concerns(o *eval.Operation, node string) bool {
 // no room, which are the targets with the longest labels.
 func (c *Checker) Outage(of *replicas.Node) (o eval.Outage, omitted []history.Target) {
 	node := of.Name()
-	changes := c.records.Changes[node]
+	changes := slices.Concat(c.records.Changes[node], c.records.Unlogged[node])
 	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
 	o.Down = c.records.Down[node].Union(of.Deleted()).Within(period.Period{To: eval.Forever})
 	o.Unsynced = of.Unsynced(c.cfg.Resolution)

@@ -88,6 +88,8 @@ type History struct {
 	mu    sync.RWMutex
 	nodes map[string]*node
 	since int64 // the first update, or 0
+	// unlogged is [Records.Unlogged]. Each update replaces it.
+	unlogged map[string][]eval.TargetChange
 }
 
 type node struct {
@@ -174,11 +176,15 @@ func (h *History) update(now int64) {
 			h.locked(func() { h.nodes[name] = &node{name: name} })
 		}
 	}
+	unlogged := map[string][]eval.TargetChange{}
 	for _, n := range h.nodes {
 		h.updateTargets(n, now)
 		h.updateRecords(n, now)
 		h.updateDoubt(n, now)
 		h.updateSightings(n, now)
+		for _, c := range n.turnover.changes {
+			unlogged[n.name] = append(unlogged[n.name], c.TargetChange)
+		}
 	}
 	h.groups.commit(now, h.cfg.Discovery.IsCurrent())
 	h.logger.commit(now)
@@ -186,6 +192,7 @@ func (h *History) update(now int64) {
 		if h.since == 0 {
 			h.since = now
 		}
+		h.unlogged = unlogged
 		maps.DeleteFunc(h.nodes, func(name string, n *node) bool {
 			n.ended = slices.DeleteFunc(n.ended, func(t Target) bool { return t.To < now-recentFor })
 			if len(n.current)+len(n.ended)+len(n.moves) > 0 || n.down.exists() {

@@ -189,6 +189,9 @@ type Records struct {
 	Down    map[string]period.Set
 	// Changes has the additions and removals of targets near a pause of their agent, by node and in order.
 	Changes map[string][]eval.TargetChange
+	// Unlogged has the later changes, which are logged only if a pause follows. An agent may have died without being missed yet.
+	// The caller must not modify it.
+	Unlogged map[string][]eval.TargetChange
 	// Complete is the time for which aggregators have kept the records.
 	Complete period.Set
 	// Breaks has the time since the start of the period in which they have not, however short.
@@ -249,7 +252,10 @@ func (h *History) Read(p period.Period) Records {
 		}
 	}
 	first.apply(all.Targets)
-	if !h.IsLoaded() {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	all.Unlogged = h.unlogged
+	if h.since == 0 {
 		loading := Target{Period: period.Period{From: h.created, To: forever}, Refused: true, Guessed: true, Why: whyLoading}
 		all.Targets[AnyNode] = append(all.Targets[AnyNode], loading)
 	}

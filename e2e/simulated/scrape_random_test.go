@@ -445,11 +445,14 @@ func (s *turnover) updateAggregators() {
 	}
 }
 
-// stopAggregators stops all aggregators for less than the time between two confirmations. A pod starts meanwhile.
+// stopAggregators stops all aggregators just after they have confirmed the lists, and too briefly for agents to notice. A pod
+// starts meanwhile.
 func (s *turnover) stopAggregators() {
+	const confirmedAt = 22 * time.Second
+	s.poll(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute + confirmedAt)))
 	s.withoutAggregators(func() {
 		s.wait(s.between(time.Second, 10*time.Second))
-		s.startPod(s.web, pickOne(s, s.schedulable...))
+		s.startPod(s.web, pickOne(s, s.schedulable...)).unwatched = true
 		s.wait(s.between(25*time.Second, 50*time.Second))
 	})
 }

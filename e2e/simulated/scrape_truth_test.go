@@ -66,6 +66,8 @@ type trueTarget struct {
 	heir *trueTarget
 	// replacedBy is when the newest pod of its job must have been scraped, as of its deletion. Its series may last until then.
 	replacedBy time.Duration
+	// unwatched is set if no aggregator ran at its birth. Its agent may then report the first scrape of its schedule as missed.
+	unwatched bool
 
 	mu       sync.Mutex
 	requests []servedScrape
@@ -298,6 +300,9 @@ func (t *trueTarget) possibleLapses(now time.Duration) []trueLapse {
 		end = t.died + unsavedFor
 	}
 	firstDue := t.born + firstScrapeWithin*t.interval
+	if t.unwatched {
+		firstDue = t.born + watchDelay
+	}
 	all := t.lapses(t.saved(), firstDue, end)
 	if len(all) == 0 || all[0].due != firstDue {
 		return all

@@ -98,7 +98,7 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 	next := l.plan(start)
 	var catchUp <-chan time.Time // nil unless a scrape outside the schedule is planned
 	for ctx.Err() == nil {
-		l.due.Store(new(next.due))
+		l.due.Store(new(next.expected()))
 		select {
 		case <-sharing.Done():
 			if ctx.Err() == nil {
@@ -121,6 +121,7 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 			l.due.Store(nil)
 			if time.Until(next.due) > leastLead {
 				l.scrape(sharing, time.Now())
+				next.busyUntil = time.Now()
 			}
 		case <-next.arrived:
 			catchUp = nil
@@ -138,12 +139,22 @@ type plan struct {
 	interval time.Duration
 	due      time.Time
 	arrived  <-chan time.Time
+	// busyUntil is the end of the last scrape outside the schedule, or zero.
+	busyUntil time.Time
+}
+
+// expected returns when the scrape begins unless the agent pauses.
+func (p plan) expected() time.Time {
+	if p.busyUntil.After(p.due) {
+		return p.busyUntil
+	}
+	return p.due
 }
 
 func (l *loop) plan(now time.Time) plan {
 	interval := l.settings.Load().interval()
 	due := l.scheduledAfter(now, interval)
-	return plan{interval, due, time.After(time.Until(due))}
+	return plan{interval: interval, due: due, arrived: time.After(time.Until(due))}
 }
 
 // scrapeAsPlanned makes a scheduled scrape, unless another agent may have made it while this one hung. A further sample
@@ -152,8 +163,8 @@ func (l *loop) scrapeAsPlanned(ctx context.Context, p plan) {
 	at := p.scrapeTime()
 	s := l.settings.Load()
 	late := at.Sub(p.due)
-	if late >= minPause {
-		l.scraper.notePause(p.due)
+	if at.Sub(p.expected()) >= minPause {
+		l.scraper.notePause(p.expected())
 	}
 	l.due.Store(nil)
 	switch {

@@ -22,7 +22,11 @@ func (n *node) gaps() period.Set {
 }
 
 func TestLateScrapeIsRecordedAsAGap(t *testing.T) {
-	for name, late := range map[string]time.Duration{"jitter": time.Second, "a pause within a slot": 8 * time.Second} {
+	for name, tt := range map[string]struct{ late, busy time.Duration }{
+		"jitter":                     {late: time.Second},
+		"a pause within a slot":      {late: 8 * time.Second},
+		"the target was slow before": {late: 8 * time.Second, busy: 8 * time.Second},
+	} {
 		t.Run(name, func(t *testing.T) {
 			onNode(t, Config{}, func(n *node) {
 				web := n.add("shop", "web", "a 1\n")
@@ -35,11 +39,11 @@ func TestLateScrapeIsRecordedAsAGap(t *testing.T) {
 				l.due.Store(nil)
 				sleep.UntilTick(n.t.Context(), labelled.ScrapeSlot)
 				due := time.Now().Add(2 * time.Second)
-				pass(2*time.Second + late)
-				l.scrapeAsPlanned(n.t.Context(), plan{due: due})
+				pass(2*time.Second + tt.late)
+				l.scrapeAsPlanned(n.t.Context(), plan{due: due, busyUntil: due.Add(tt.busy)})
 				pass(0)
 				var want period.Set
-				if late >= minPause {
+				if tt.late-tt.busy >= minPause {
 					want = period.Set{{From: due.Unix(), To: time.Now().Unix() - 1}}
 				}
 				if got := n.gaps(); !slices.Equal(got, want) {

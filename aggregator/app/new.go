@@ -149,6 +149,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
 	cfg.PromQL.Retention = a.fleet.Retention
 	cfg.PromQL.HistoryStart = a.fleet.HistoryStart
+	cfg.PromQL.Nodes = func() int { return len(members.expected.Nodes()) }
 	if rules != nil {
 		cfg.PromQL.Recordings = alert.Recordings(cfg.Alerts, rules)
 		cfg.PromQL.Journal = journal.New(history.Reader{Log: recorder})

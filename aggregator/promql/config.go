@@ -39,6 +39,8 @@ type Config struct {
 	Retention func() time.Duration
 	// HistoryStart returns the time before which recording rules have no samples. It may be nil.
 	HistoryStart func() time.Time
+	// Nodes returns the size of the cluster, by which the work of trusted rules for a confined reader is charged. It may be nil.
+	Nodes func() int
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
 	// Objects provides the nodes for the series about hardware. It may be nil.

@@ -56,6 +56,9 @@ func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (_ rec
 	}
 	units := r.unitsOf(ctx, rules)
 	runs := slices.Concat(units...)
+	if len(runs) == 0 && r.namesRuleOfCluster(rules[0]) {
+		r.set.Annotations.Add(errOfCluster)
+	}
 	if len(runs) >= manyRules {
 		if err := r.session.requestTime(); err != nil {
 			return nil, err
@@ -82,6 +85,12 @@ func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (_ rec
 		r.session.failures.add(run.rule.ID(), run.err)
 	}
 	return all, nil
+}
+
+// namesRuleOfCluster reports whether a confined reader selects by name a trusted rule whose series belong to no namespace.
+func (r *recordedRead) namesRuleOfCluster(rule *recording.Entry) bool {
+	isNamed := r.matchers.Required(model.NameLabel) != "" && !r.besideOthers
+	return r.reader != nil && isNamed && !rule.MayHave(model.NamespaceLabel)
 }
 
 // requires reports whether the selector fails with a rule. nothingLeft is set if it has no other series or rules.

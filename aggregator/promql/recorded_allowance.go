@@ -18,6 +18,10 @@ const (
 	allowanceSaved = 5 * time.Minute
 	// minCharge is the history for which a selector is charged at least, because it costs a request to each node.
 	minCharge = 30 * time.Minute
+	// allowanceNodes is the size of cluster up to which the whole allowance applies. A larger one costs more in proportion.
+	allowanceNodes = 100
+	// maxDebt limits how long one large query makes its reader wait, apart from allowanceSaved.
+	maxDebt = 5 * time.Minute
 )
 
 var errAllowance = errors.New("trusted recording rules have read too much of other namespaces for you; " +
@@ -39,9 +43,9 @@ type allowances struct {
 
 func newAllowances() *allowances { return &allowances{paidAt: map[allowanceKey]time.Time{}} }
 
-// charge deducts some selectors, each of which reads a period. It fails if the allowance was used up before, so no query is too
-// large by itself.
-func (a *allowances) charge(key allowanceKey, selectors int, period time.Duration) error {
+// charge deducts some selectors, each of which reads a period of some nodes. It fails if the allowance was used up before, so no
+// query is too large by itself.
+func (a *allowances) charge(key allowanceKey, selectors int, period time.Duration, nodes int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()
@@ -54,7 +58,8 @@ func (a *allowances) charge(key allowanceKey, selectors int, period time.Duratio
 		return errAllowance
 	}
 	cost := max(period, minCharge) / (allowancePerMinute / time.Minute)
-	a.paidAt[key] = paidAt.Add(time.Duration(selectors) * cost)
+	cost *= time.Duration(selectors * max(1, nodes/allowanceNodes))
+	a.paidAt[key] = now.Add(min(paidAt.Sub(now)+cost, allowanceSaved+maxDebt))
 	return nil
 }
 
@@ -71,13 +76,20 @@ func (v *ruleValues) charge(ctx context.Context, at seriesset.Steps) error {
 			selectors++
 		}
 	}
+	start := max(at.Start-longestRange(v.expr), q.history().Start)
+	nodes := 0
+	if q.cfg.Nodes != nil {
+		nodes = q.cfg.Nodes()
+	}
+	// Another team's rule has a fixed price, or its author could use up the payer's allowance.
 	if isForeign := v.rule.Namespace != "" && !payer.sees(v.rule.Namespace); isForeign {
-		selectors = max(selectors, 1)
+		selectors = 1
+		start = at.Start
+		nodes = 0
 	}
 	if selectors == 0 {
 		return nil
 	}
 	q.session.readsOthers.Store(true)
-	start := max(at.Start-longestRange(v.expr), q.history().Start)
-	return q.allowances.charge(payer.account, selectors, time.Duration(at.End-start)*time.Millisecond)
+	return q.allowances.charge(payer.account, selectors, time.Duration(at.End-start)*time.Millisecond, nodes)
 }

@@ -26,6 +26,9 @@ var (
 	errHiddenRules = errors.New("a rule that it uses fails or is not loaded")
 )
 
+// errOfCluster is the warning for a reader who selects trusted rules by name, and may see none of their series.
+var errOfCluster = errors.New("a trusted recording rule gives its series no label namespace, so only users who may see nodes get them")
+
 // A confinedReader is a caller who may see only a part of the cluster, and who selects the series of trusted rules.
 //
 // A recorded series has one value, so these rules read the whole cluster all the same. The reader gets the resulting series that
@@ -78,6 +81,8 @@ func (c *confinedReader) matchersFor(rule *recording.Entry) (model.Matchers, boo
 	withoutNamespace := c.seesNodes || rule.IsConstant()
 	names, all := c.pods.Namespaces()
 	switch {
+	case !withoutNamespace && !rule.MayHave(model.NamespaceLabel):
+		return nil, false
 	case all && withoutNamespace:
 		return nil, true
 	case all:

@@ -32,7 +32,9 @@ func idOf(u recording.Unloaded) recording.ID {
 func (s *Session) requiresUnloaded(u recording.Unloaded, ms model.Matchers) bool {
 	rules := s.evaluator.resolver.Recordings
 	isMeant := u.Namespace == "" || u.Namespace == ms.Required(model.NamespaceLabel) || rules.IsOwner(u.Namespace)
-	if isMeant || recording.IsRuleName(u.Name) {
+	// Generators of SLOs use the same names everywhere, so a name does not show that a rule has the selected labels.
+	mayHaveOtherLabels := len(u.Labels) == 0 && len(ms.Without(model.NameLabel, model.NamespaceLabel)) > 0
+	if isMeant || (recording.IsRuleName(u.Name) && !mayHaveOtherLabels) {
 		return true
 	}
 	name := ms.Required(model.NameLabel)

@@ -210,3 +210,44 @@ func TestSumStaysWhileADaemonSetIsRolledOut(t *testing.T) {
 		c.wantValue(`sum(queue)`, 380, "")
 	})
 }
+
+// The pods of a StatefulSet are replaced one by one, so a new one does not succeed the next that stops.
+func TestStatefulSetCountsNoPodTwice(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		deploy := func(node, name string) *application {
+			a := c.deployQueue(node, name)
+			c.edit(a.pod, func(p *core.Pod) {
+				p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", Controller: new(true)}}
+			})
+			return a
+		}
+		first := deploy("node-1", "db-0")
+		c.advance(200)
+		deploy("node-2", "db-1")
+		c.wait(2 * time.Second)
+		c.undeploy(first)
+		c.wait(3 * time.Second)
+		c.wantValue(`sum(queue{pod="db-0"})`, c.second(), "")
+	})
+}
+
+func TestRefusedMonitorSparesTheOtherTargetsOfItsPods(t *testing.T) {
+	t.Parallel()
+	const (
+		ofCart  = `{"selector": {"matchLabels": {"app": "cart"}}, "podMetricsEndpoints": [%s]}`
+		refused = `{"port": "http", "path": "/stats", "oauth2": {"tokenUrl": "x"}}`
+	)
+	withScraping(t, func(c *churn) {
+		c.monitor("shop", "web", fmt.Sprintf(ofCart, `{"port": "http"}, `+refused))
+		c.monitor("shop", "sidecars", fmt.Sprintf(ofCart, refused))
+		c.deployApp("node-1", "cart", "items 1\n")
+		c.advance(300)
+		for _, query := range []string{`items{pod="cart-0"}`, `items{pod!=""}`, `items{job="shop/web"}`} {
+			c.wantValue("sum("+query+")", 300, "1")
+		}
+		for _, query := range []string{`stats{pod="cart-0"}`, `stats{job="shop/web"}`, `items{job="shop/sidecars"}`} {
+			c.wantRefusal("refuses the PodMonitor shop/", "sum("+query+")", 300)
+		}
+	})
+}

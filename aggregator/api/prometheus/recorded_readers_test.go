@@ -67,7 +67,7 @@ func testRecordedSeriesHaveOneValue(t *testing.T) {
 		{shop, queryPath, "all:several", `"1"]`, "batch"},
 		{shop, strictQueryPath, "min_over_time(all:teams[10m])", `"0.25"]`, "batch"},
 		{shop, queryPath, `all:teams{namespace=~"batch|"}`, `"result":[]`, "warnings"},
-		{shop, queryPath, "all:total", `"result":[]`, "warnings"},
+		{shop, queryPath, "all:total", "only users who may see nodes", `"value"`},
 		{shop, queryPath, "sum(all:limit)", `"7"]`, "warnings"},
 		{shop, queryPath, "shop:doubled", `"0.5"]`, "batch"},
 		{h, queryPath, "shop:doubled", `"0.5"]`, "batch"},
@@ -129,19 +129,23 @@ func TestRulesOfTeamsMatchAsInPrometheus(t *testing.T) { still(t, testRulesOfTea
 func testRulesOfTeamsMatch(t *testing.T) {
 	const inShop = `label_replace(vector(6), "namespace", "shop", "", "")`
 	for expr, want := range map[string]string{
-		"vector(6) / a:plain":                              `"3"]`,
-		"count(a:plain or vector(0))":                      `"1"]`,
-		`vector(6) / a:plain{namespace=""}`:                `"3"]`,
-		"vector(6) / max_over_time(a:chain[5m])":           `"1.5"]`,
-		"a:kept / a:plain":                                 `"result":[]`,
-		"a:kept > 0 unless a:plain":                        `"6"]`,
-		inShop + " / a:kept":                               `"1"]`,
-		inShop + " / a:set":                                `"2"]`,
-		`sum(a:kept{namespace="shop"}) / a:plain`:          `"3"]`,
-		`a:chain{namespace="shop"} / a:plain`:              `"2"]`,
-		inShop + ` / a:plain{namespace="shop"}`:            `"3"]`,
-		"a:selecting / a:plain":                            `"1"]`,
-		`label_replace(a:plain, "namespace", "x", "", "")`: `"namespace":"shop"`,
+		"vector(6) / a:plain":                                        `"3"]`,
+		"count(a:plain or vector(0))":                                `"1"]`,
+		`vector(6) / a:plain{namespace=""}`:                          `"3"]`,
+		"vector(6) / max_over_time(a:chain[5m])":                     `"1.5"]`,
+		"a:kept / a:plain":                                           `"result":[]`,
+		"a:kept > 0 unless a:plain":                                  `"6"]`,
+		inShop + " / a:kept":                                         `"1"]`,
+		inShop + " / a:set":                                          `"2"]`,
+		`sum(a:kept{namespace="shop"}) / a:plain`:                    `"3"]`,
+		`a:chain{namespace="shop"} / a:plain`:                        `"2"]`,
+		inShop + ` / a:plain{namespace="shop"}`:                      `"3"]`,
+		"a:kept / on (namespace) a:plain":                            `"3"]`,
+		"sum by (namespace) (a:kept) / a:plain":                      `"3"]`,
+		"sum by (namespace) (a:kept) / sum by (namespace) (a:plain)": `"3"]`,
+		"sum(sum by (namespace) (a:kept)) / a:plain":                 `"3"]`,
+		"a:selecting / a:plain":                                      `"1"]`,
+		`label_replace(a:plain, "namespace", "x", "", "")`:           `"namespace":"shop"`,
 	} {
 		h := handlerOf(scopedFleet{newFleet(t, 1)}, withRecordings(recording.NewSet([]recording.Rule{
 			{Name: "a:plain", Expr: "vector(2)", Namespace: "shop"},
@@ -170,6 +174,8 @@ func testUnloadedRulesAreMissing(t *testing.T) {
 		{Name: "slo:ratio", Namespace: "batch", Labels: map[string]string{"slo": "b"}},
 		{Name: workingSet, Namespace: "batch"},
 	})))
+	invalid := handlerOf(f, withRecordings(loaded.WithUnloaded([]recording.Unloaded{{Name: "slo:ratio", Namespace: "batch"}})))
+	nameless := handlerOf(f, withRecordings(loaded.WithUnloaded([]recording.Unloaded{{Namespace: "batch"}})))
 	unlisted := handlerOf(f, withRecordings(loaded.WithUnloaded([]recording.Unloaded{{}})))
 	checkRecorded(t, []recordedCase{
 		{refused, queryPath, "slo:ratio", missing, "error"},
@@ -183,6 +189,9 @@ func testUnloadedRulesAreMissing(t *testing.T) {
 		{within(refused, "shop"), strictQueryPath, "slo:ratio + on () slo:count", `"2"]`, missing},
 		{within(refused, "batch"), strictQueryPath, "slo:count", "is not loaded", "success"},
 		{unlisted, strictQueryPath, `{__name__=~"kube_(absent|pod_info)"} or vector(1)`, "status", missing},
+		{invalid, strictQueryPath, `slo:ratio{slo="a"}`, `"1"]`, "error"},
+		{invalid, strictQueryPath, `slo:ratio{slo="b"}`, missing, "success"},
+		{nameless, queryPath, `slo:count{namespace=""}`, "success", missing},
 		{unlisted, queryPath, "other:name", missing, "error"},
 		{within(unlisted, "shop"), strictQueryPath, "backlog", missing, "success"},
 		{unlisted, strictQueryPath, `count(` + workingSet + `) or count({__name__=~"container_memory_w.*"})`, "success", missing},

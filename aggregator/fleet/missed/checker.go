@@ -47,7 +47,7 @@ type Checker struct {
 	// served caches [routing.Jobs.MayServe], which may match thousands of names.
 	served map[servedKey]bool
 	// servedOtherwise caches [Config.IsServed].
-	servedOtherwise map[*eval.Operation]bool
+	servedOtherwise map[servedKey]bool
 }
 
 type servedKey struct {
@@ -66,7 +66,7 @@ func NewChecker(cfg Config, operations []*eval.Operation) *Checker {
 	p.From -= int64(2 * labelled.ScrapedLifetime / time.Second)
 	return &Checker{
 		cfg: cfg, records: cfg.History.Read(p), operations: operations,
-		served: map[servedKey]bool{}, servedOtherwise: map[*eval.Operation]bool{},
+		served: map[servedKey]bool{}, servedOtherwise: map[servedKey]bool{},
 	}
 }
 

@@ -1,6 +1,7 @@
 package missed
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -23,22 +24,38 @@ func (c *Checker) mayNeedGuessed(o *eval.Operation, t *history.Target, m *eval.M
 	switch {
 	case targets.IsReservedJob(o.Matchers.Required(targets.JobLabel), false):
 		return false
-	case hasKnownMetrics, selectsItsUp, names(o.Matchers, t.Labels):
+	case hasKnownMetrics, selectsItsUp, names(o.Matchers.Only(targets.JobLabel, "service"), t.Labels):
 		return true
+	case names(o.Matchers.Only(model.PodLabel, "instance"), t.Labels):
+		// A refused monitor of sidecars must not stop the autoscalers of all pods that have one.
+		return m.Pod == "" || !c.isServed(o, m.Namespace, m.Pod)
 	case isOutside:
 		return false
 	}
-	isServed, known := c.servedOtherwise[o]
-	if !known {
-		isServed = c.cfg.IsServed(o)
-		c.servedOtherwise[o] = isServed
-	}
-	return !isServed
+	return !c.isServed(o, "", "")
 }
 
-// names reports whether a selector requires the job, the Service, the pod or the instance of a target.
-func names(selector model.Matchers, target labels.Labels) bool {
-	return slices.ContainsFunc(selector.Only(targets.JobLabel, "service", model.PodLabel, "instance"), func(m *labels.Matcher) bool {
-		return !m.Matches("") && m.Matches(target.Get(m.Name))
+// isServed reports whether a target that is scraped has served an operation's metric. If pod is set, only the targets of
+// that pod's workload count.
+func (c *Checker) isServed(o *eval.Operation, namespace, pod string) bool {
+	key := servedKey{operation: o, namespace: namespace, workload: cmp.Or(targets.WorkloadOf(pod), pod)}
+	isServed, known := c.servedOtherwise[key]
+	if known {
+		return isServed
+	}
+	narrowed := *o
+	if pod != "" {
+		narrowed.Matchers = o.Matchers.Without(model.PodLabel).With(model.Equal(model.NamespaceLabel, namespace), model.Equal(model.PodLabel, pod))
+	}
+	isServed = c.cfg.IsServed(&narrowed)
+	c.servedOtherwise[key] = isServed
+	return isServed
+}
+
+// names reports whether one of some matchers singles out a target. One that accepts any value, such as pod!="", does not.
+func names(matchers model.Matchers, target labels.Labels) bool {
+	return slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+		acceptsAny := m.Matches("") || m.Matches("\x00")
+		return !acceptsAny && m.Matches(target.Get(m.Name))
 	})
 }

@@ -16,17 +16,17 @@ import (
 //
 // The label namespace confines the series of an untrusted namespace, but must not change how they match other operands. The rules
 // of that namespace therefore get them without it, as Prometheus would have recorded them. The exception is an expression that selects
-// such a series by that label. It would find nothing in Prometheus, so it is written for series that have the label.
+// or joins such a series by that label. It would find nothing in Prometheus, so it is written for series that have the label.
 func (s *Set) ForRule(namespace, text string) *Set {
 	other := s.For(namespace)
 	if other != nil && namespace != "" {
-		other.asWritten = !other.selectsByAddedLabel(text)
+		other.asWritten = !other.needsAddedLabel(text)
 	}
 	return other
 }
 
-// selectsByAddedLabel reports whether a selector needs the label namespace of an own rule whose result lacks it.
-func (s *Set) selectsByAddedLabel(text string) bool {
+// needsAddedLabel reports whether a selector or a join needs the label namespace of an own rule whose result lacks it.
+func (s *Set) needsAddedLabel(text string) bool {
 	if !strings.Contains(text, model.NamespaceLabel) {
 		return false
 	}
@@ -38,11 +38,54 @@ func (s *Set) selectsByAddedLabel(text string) bool {
 	if s.MatchingWork(selectors...) > expression.MaxMatching {
 		return false // The query fails.
 	}
-	lacksLabel := func(r *Entry) bool { return s.Owns(r) && !r.mayHave(model.NamespaceLabel) }
-	return slices.ContainsFunc(selectors, func(ms []*labels.Matcher) bool {
-		needsLabel := !model.Matchers(ms).Match(model.NamespaceLabel, "")
-		return needsLabel && slices.ContainsFunc(s.Matching(ms), lacksLabel)
+	lacksLabel := func(r *Entry) bool { return s.Owns(r) && !r.MayHave(model.NamespaceLabel) }
+	return slices.ContainsFunc(selectorsNeedingNamespace(expr, false), func(ms model.Matchers) bool {
+		return slices.ContainsFunc(s.Matching(ms), lacksLabel)
 	})
+}
+
+// selectorsNeedingNamespace returns the selectors that require the label namespace, or are within a join by it. inJoin is
+// set if the node itself is within such a join.
+func selectorsNeedingNamespace(node parser.Node, inJoin bool) (found []model.Matchers) {
+	switch x := node.(type) {
+	case *parser.VectorSelector:
+		if inJoin || !model.Matchers(x.LabelMatchers).Match(model.NamespaceLabel, "") {
+			return []model.Matchers{x.LabelMatchers}
+		}
+	case *parser.BinaryExpr:
+		inJoin = inJoin || joinsByNamespace(x)
+	}
+	for child := range parser.ChildrenIter(node) {
+		found = append(found, selectorsNeedingNamespace(child, inJoin)...)
+	}
+	return found
+}
+
+// joinsByNamespace reports whether an operator matches on the label namespace, or has an operand that is grouped by it.
+func joinsByNamespace(x *parser.BinaryExpr) bool {
+	matching := x.VectorMatching
+	switch {
+	case matching == nil, x.Op == parser.LOR:
+		return false
+	case matching.On:
+		return slices.Contains(matching.MatchingLabels, model.NamespaceLabel)
+	case slices.Contains(matching.MatchingLabels, model.NamespaceLabel): // It is ignored.
+		return false
+	}
+	return isGroupedByNamespace(x.LHS) || isGroupedByNamespace(x.RHS)
+}
+
+// isGroupedByNamespace reports whether one of the outermost aggregations of an expression is by the label namespace.
+func isGroupedByNamespace(node parser.Node) bool {
+	if x, ok := node.(*parser.AggregateExpr); ok {
+		return !x.Without && slices.Contains(x.Grouping, model.NamespaceLabel)
+	}
+	for child := range parser.ChildrenIter(node) {
+		if isGroupedByNamespace(child) {
+			return true
+		}
+	}
+	return false
 }
 
 // ShowsAsWritten reports whether the reader gets the series of a rule with the labels of [Entry.AsWritten].
@@ -54,7 +97,7 @@ func (r *Entry) AsWritten(recorded, result labels.Labels) labels.Labels {
 	switch {
 	case r.id.labels.Has(model.NamespaceLabel):
 		namespace = r.id.labels.Get(model.NamespaceLabel)
-	case r.mayHave(model.NamespaceLabel):
+	case r.MayHave(model.NamespaceLabel):
 		namespace = result.Get(model.NamespaceLabel)
 	}
 	return labels.NewBuilder(recorded).Set(model.NamespaceLabel, namespace).Labels()
@@ -63,8 +106,8 @@ func (r *Entry) AsWritten(recorded, result labels.Labels) labels.Labels {
 // WrittenLabels returns the labels that the rule's author has set.
 func (r *Entry) WrittenLabels() map[string]string { return r.id.labels.Map() }
 
-// mayHave reports whether Prometheus could record a label for the rule.
-func (r *Entry) mayHave(label string) bool {
+// MayHave reports whether Prometheus could record a label for the rule.
+func (r *Entry) MayHave(label string) bool {
 	return r.resultLabels.has(label) || r.id.labels.Has(label)
 }
 
@@ -72,7 +115,7 @@ func (r *Entry) mayHave(label string) bool {
 func (r *Entry) mayMatch(ms model.Matchers) bool {
 	return !slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
 		_, isSet := r.Labels[m.Name]
-		mayExist := isSet || m.Name == model.NameLabel || r.mayHave(m.Name)
+		mayExist := isSet || m.Name == model.NameLabel || r.MayHave(m.Name)
 		return !mayExist && !m.Matches("")
 	})
 }

@@ -49,11 +49,19 @@ func (s *Set) Unloaded(ms model.Matchers, isScraped func(metric string) bool) (f
 		}
 	}
 	for _, u := range s.unloaded[""] {
-		if mayNeedUnknown(ms, names, isScraped) && s.concerns(u, ms) {
+		// A namespace must not stop the readers of a trusted rule by hiding the names of its own rules.
+		isBystander := u.Namespace != "" && !s.IsOwner(u.Namespace) && s.hasTrusted(ms.Required(model.NameLabel))
+		if !isBystander && mayNeedUnknown(ms, names, isScraped) && s.concerns(u, ms) {
 			found = append(found, u)
 		}
 	}
 	return found
+}
+
+// hasTrusted reports whether a trusted rule records a metric.
+func (s *Set) hasTrusted(metric string) bool {
+	rules := s.named(model.Matchers{model.Equal(model.NameLabel, metric)})
+	return slices.ContainsFunc(rules, func(r *Entry) bool { return r.Namespace == "" })
 }
 
 // unloadedNames returns the sorted names of the unloaded rules that a selector may match. listed is the result of [listedNames].

@@ -74,7 +74,8 @@ func (d *Discovery) noteDeletion(ns *namespace, p *pod) {
 
 // noteDepartures records the targets that a stopping pod loses with its next results. The caller holds d.mu.
 func (d *Discovery) noteDepartures(p *pod, next []monitor.Result) {
-	if p.isAssigned() {
+	// The pod of a StatefulSet may return at once, with the same labels. A late stale marker would then hide its new samples.
+	if p.isAssigned() || p.ControllerKind == "StatefulSet" {
 		return
 	}
 	for _, r := range p.results {

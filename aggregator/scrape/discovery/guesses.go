@@ -106,9 +106,9 @@ type guesser struct {
 func (g *guesser) addHost(h *host) {
 	add := func(r monitor.Result) {
 		switch {
-		case r.Target != nil:
+		case r.Target != nil && !g.sharesJob(h, r):
 			g.add(r.Pool.Monitor, h.namespace, r.Pool.Outline(r.Target))
-		case !r.IsRefusal():
+		case r.Target == nil && !r.IsRefusal():
 		case h.isPod():
 			g.add(r.Pool.Monitor, h.namespace, targets.OutlineOfPod(h.namespace, h.name))
 		default:
@@ -123,6 +123,16 @@ func (g *guesser) addHost(h *host) {
 			add(r)
 		}
 	}
+}
+
+// sharesJob reports whether a pod has a scraped target with the job of a guessed one, as the endpoints of one monitor do. The
+// job's metrics then do not show what the guessed target has.
+func (g *guesser) sharesJob(h *host, guessed monitor.Result) bool {
+	job := guessed.Target.Labels.Get(targets.JobLabel)
+	return h.isPod() && slices.ContainsFunc(h.results, func(r monitor.Result) bool {
+		isScraped := r.Target != nil && r.Err == nil && g.counts[r.Pool] > 0 && !g.exceedsTargetLimit(r.Pool)
+		return isScraped && r.Target.Labels.Get(targets.JobLabel) == job
+	})
 }
 
 // add adds a target in a namespace, unless its monitor has no object, or Rollcall replaces that on purpose.

@@ -111,8 +111,8 @@ type node struct {
 	// the stored series would suggest that all that time is missing.
 	moves    []record
 	turnover turnover
-	// loggedWaits has the time at which the wait of each pod was logged, by its namespace and name.
-	loggedWaits map[[2]string]int64
+	// decidedWaits has the time at which the wait of each pod was logged or dismissed, by its namespace and name.
+	decidedWaits map[[2]string]int64
 }
 
 // New returns an empty history, which records nothing until [History.Run].

@@ -16,7 +16,7 @@ const whyUnwatched = "no aggregator saw the pod in time, because none ran or its
 // updateSightings corrects the history with what a node's agent has seen. A watch that stalls reports no error, and one that
 // lists again never shows the pods that have come and gone meanwhile.
 func (h *History) updateSightings(n *node, now int64) {
-	maps.DeleteFunc(n.loggedWaits, func(_ [2]string, logged int64) bool { return logged < now-2*recentFor })
+	maps.DeleteFunc(n.decidedWaits, func(_ [2]string, decided int64) bool { return decided < now-2*recentFor })
 	sightings, at := h.cfg.Sightings(n.name)
 	if len(sightings.Additions)+len(sightings.Waits) == 0 {
 		return
@@ -58,17 +58,21 @@ func (h *History) checkAdditions(n *node, known []Target, all []targets.Addition
 // checkWait logs the time that a pod has waited for its first scrape, if no aggregator saw it in time.
 func (h *History) checkWait(n *node, known []Target, w targets.Wait, waited period.Period) {
 	key := [2]string{w.Namespace, w.Pod}
-	if n.loggedWaits[key] != 0 {
+	if n.decidedWaits[key] != 0 {
 		return
 	}
 	unseen, ok := h.unseenTime(w, waited)
+	isFinal := ok || waited.To < h.since // Deciding about such a wait reads the log.
+	if !isFinal {
+		return
+	}
+	if n.decidedWaits == nil {
+		n.decidedWaits = map[[2]string]int64{}
+	}
+	n.decidedWaits[key] = time.Now().Unix()
 	if !ok {
 		return
 	}
-	if n.loggedWaits == nil {
-		n.loggedWaits = map[[2]string]int64{}
-	}
-	n.loggedWaits[key] = time.Now().Unix()
 	ofPod := slices.DeleteFunc(slices.Clone(known), func(t Target) bool {
 		return t.Labels.Get(model.NamespaceLabel) != w.Namespace || t.Labels.Get(model.PodLabel) != w.Pod
 	})

@@ -71,7 +71,7 @@ func TestJoinReportsUnwatchedTime(t *testing.T) {
 }
 
 // Each container has 10 periods per second. The pod runs for about 300 s on each node.
-func TestLongJoinOfASourceCountsAPodBeforeItMoved(t *testing.T) {
+func TestJoinCountsAPodBeforeItMoved(t *testing.T) {
 	t.Parallel()
 	withSources(t, "", func(c *churn) {
 		first := c.launch("node-1", ownedBy("db-0", "StatefulSet", "db"), "64Mi")
@@ -85,7 +85,14 @@ func TestLongJoinOfASourceCountsAPodBeforeItMoved(t *testing.T) {
 		c.advance(1020)
 
 		const periods = `increase(container_cpu_cfs_periods_total{pod="db-0"}[10m])`
-		c.wantValue(byWorkload(periods, "db")+` == bool on () sum(`+periods+`)`, 990, "1")
+		for expr, second := range map[string]int64{
+			periods: 990,
+			`increase(container_cpu_cfs_periods_total{pod="db-0"}[2m])`:           750,
+			`count_over_time(container_memory_working_set_bytes{pod="db-0"}[1h])`: 990,
+			`count_over_time(container_memory_working_set_bytes{pod="db-0"}[2m])`: 750,
+		} {
+			c.wantValue(byWorkload(expr, "db")+` == bool on () sum(`+expr+`)`, second, "1")
+		}
 		c.wantValue(`round(`+byWorkload(periods, "db")+`, 2000)`, 990, "6000")
 	})
 }

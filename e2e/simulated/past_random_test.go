@@ -66,15 +66,22 @@ type past struct {
 	running  map[string]*entity // by pod; nil if it is unscheduled
 	revision int
 	kills    []int64 // Unix seconds
+	// stateful is the StatefulSet's latest pod, and moves counts its pods.
+	stateful *entity
+	moves    int
 
 	windows  []window
 	first    map[string]string // the first complete result, by path
 	compared int
+	// comparedJoins counts the joins that had values to compare.
+	comparedJoins int
 }
 
 func (p *past) run() {
+	p.moveStatefulPod()
 	p.live(4 * time.Minute)
 	for range 8 {
+		p.moveStatefulPod()
 		p.disturb()
 		pause := repairWithin + 30*time.Second
 		if p.harsh {
@@ -98,6 +105,9 @@ func (p *past) run() {
 	if p.compared == 0 {
 		p.t.Error("no result was compared")
 	}
+	if p.comparedJoins == 0 && !p.harsh {
+		p.t.Error("no join was compared")
+	}
 }
 
 func (p *past) born(name string) {
@@ -118,6 +128,9 @@ func (p *past) addNode(name string) {
 }
 
 func (p *past) deleteNode(name string) {
+	if pod := p.pods["shop/"+statefulPod]; pod != nil && pod.Spec.NodeName == name {
+		p.died(statefulPod)
+	}
 	for pod := range p.running {
 		if p.pods["shop/"+pod].Spec.NodeName == name {
 			p.died(pod)
@@ -232,6 +245,7 @@ func (p *past) checkWindow(a *aggregator, w window) bool {
 	for _, query := range p.stableQueries() {
 		p.compare(pathOf(query, w), a.fetch(pathOf(query, w)))
 	}
+	p.checkJoins(a, w)
 	objects := a.fetch(pathOf(objectsQuery, w))
 	if objects.complete() {
 		p.checkObjects(objects, w)
@@ -252,17 +266,7 @@ func (p *past) compare(path string, r pastResult) {
 	if !r.complete() {
 		return
 	}
-	var lines []string
-	for _, s := range r.Data.Result {
-		line := fmt.Sprint(s.Metric)
-		for _, v := range s.Values {
-			value, _ := v[1].Float64()
-			line += fmt.Sprintf(" %s=%.6g", v[0], value) // Nodes and the engine round differently.
-		}
-		lines = append(lines, line)
-	}
-	slices.Sort(lines)
-	got := strings.Join(lines, "\n") + strings.ReplaceAll(string(r.Events), "},{", "},\n{")
+	got := r.text()
 	first, known := p.first[path]
 	switch {
 	case !known:
@@ -319,6 +323,21 @@ type pastResult struct {
 
 func (r *pastResult) complete() bool {
 	return r.ok && len(r.Warnings) == 0 && (r.Coverage == nil || r.Coverage.Complete)
+}
+
+// text returns a line for each series or event.
+func (r *pastResult) text() string {
+	var lines []string
+	for _, s := range r.Data.Result {
+		line := fmt.Sprint(s.Metric)
+		for _, v := range s.Values {
+			value, _ := v[1].Float64()
+			line += fmt.Sprintf(" %s=%.6g", v[0], value) // Nodes and the engine round differently.
+		}
+		lines = append(lines, line)
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n") + strings.ReplaceAll(string(r.Events), "},{", "},\n{")
 }
 
 func (a *aggregator) fetch(path string) (r pastResult) {

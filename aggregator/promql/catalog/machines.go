@@ -22,7 +22,7 @@ func MayMatchMachines(ms model.Matchers, machines Machines) bool {
 	if machines == nil || MayBeScraped(ms) {
 		return false
 	}
-	if requiresOneOf(ms, targets.JobLabel, isOwnJob) {
+	if RequiresOneOf(ms, targets.JobLabel, isOwnJob) {
 		return false
 	}
 	isServed := func(name string) bool { return targets.IsMachineMetric(name) && machines.MachinesMayHave(name) }
@@ -33,11 +33,11 @@ func MayMatchMachines(ms model.Matchers, machines Machines) bool {
 
 // NamesAddresses reports whether matchers list only instances with a port, which no node has.
 func NamesAddresses(ms model.Matchers) bool {
-	return requiresOneOf(ms, "instance", func(instance string) bool { return strings.Contains(instance, ":") })
+	return RequiresOneOf(ms, "instance", func(instance string) bool { return strings.Contains(instance, ":") })
 }
 
 // namesMachineJobs reports whether matchers select a metric of node_exporter, and list only jobs other than Rollcall's own.
 func namesMachineJobs(ms model.Matchers) bool {
 	isOtherJob := func(job string) bool { return job != "" && !isOwnJob(job) }
-	return requiresOneOf(ms, model.NameLabel, targets.IsMachineMetric) && requiresOneOf(ms, targets.JobLabel, isOtherJob)
+	return RequiresOneOf(ms, model.NameLabel, targets.IsMachineMetric) && RequiresOneOf(ms, targets.JobLabel, isOtherJob)
 }

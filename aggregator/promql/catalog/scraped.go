@@ -54,11 +54,11 @@ func MayBeScraped(ms model.Matchers) bool {
 	if namesMachineJobs(ms) {
 		return true
 	}
-	return !requiresOneOf(ms, model.NameLabel, isReserved) && !requiresOneOf(ms, targets.JobLabel, isOwnJob)
+	return !RequiresOneOf(ms, model.NameLabel, isReserved) && !RequiresOneOf(ms, targets.JobLabel, isOwnJob)
 }
 
-// requiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.
-func requiresOneOf(ms model.Matchers, label string, is func(string) bool) bool {
+// RequiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.
+func RequiresOneOf(ms model.Matchers, label string, is func(string) bool) bool {
 	return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
 		values := listedValues(m, label)
 		return len(values) > 0 && !slices.ContainsFunc(values, func(value string) bool { return !is(value) })

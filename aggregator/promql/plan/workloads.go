@@ -2,10 +2,10 @@ package plan
 
 import (
 	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
@@ -16,13 +16,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
-// maxSourceWindow is the longest window with which nodes join the series of a source. A node stops counting
-// a pod that has moved, so a longer window would lose the pod's earlier usage for that long.
-const maxSourceWindow = 5 * time.Minute
-
 // planWorkloads returns the replacement of an aggregation over samples that are joined with their
-// pods' workloads, or nil if nodes cannot compute it. The operand has this form, in which the parts in
-// brackets are optional:
+// pods' workloads, or nil if nodes cannot compute it. It may then have replaced X by an aggregation that nodes can
+// compute. The operand has this form, in which the parts in brackets are optional:
 //
 //	[8 *] X [* on (namespace, pod) group_left () kube_pod_info]
 //	  * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel
@@ -32,13 +28,13 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 		slices.ContainsFunc(owners.included, func(name string) bool { return !slices.Contains(eval.WorkloadLabels(), name) }) {
 		return nil
 	}
-	x := owners.left
+	innermost := owners.product
 	join := &eval.Join{Owners: owners.selection, Labels: owners.included}
-	if info, ok := p.podFactor(x, eval.InfoFamily); ok && len(info.included) == 0 && info.offset == owners.offset {
-		x = info.left
+	if info, ok := p.podFactor(innermost.LHS, eval.InfoFamily); ok && len(info.included) == 0 && info.offset == owners.offset {
+		innermost = info.product
 		join.Info = &info.selection
 	}
-	x, factor := withoutFactor(x)
+	x, factor := withoutFactor(innermost.LHS)
 	if factor != nil && (a.Op == parser.COUNT || a.Op == parser.GROUP) {
 		return nil
 	}
@@ -49,7 +45,8 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	if found.Pushdown.Machines {
 		return nil
 	}
-	if !found.Pushdown.Op.Summary && found.Pushdown.Op.Window > maxSourceWindow {
+	if outlastsSeries(&found.Pushdown.Op) && mayMove(owners.selection.Matchers) {
+		innermost.LHS = byPod(a, x, factor, owners.included)
 		return nil
 	}
 	if factor != nil && found.Pushdown.Op.OnlyEnabled {
@@ -69,15 +66,47 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	if namespace := owners.selection.Matchers.Required(model.NamespaceLabel); namespace != "" { // It rules out nodes.
 		op.Matchers = op.Matchers.With(model.Equal(model.NamespaceLabel, namespace))
 	}
-	if factor != nil {
-		return &parser.ParenExpr{Expr: &parser.BinaryExpr{Op: parser.MUL, LHS: p.placeholder(found), RHS: factor}}
+	return withFactor(p.placeholder(found), factor)
+}
+
+// outlastsSeries reports whether an operation has values for a series that has ended, as a rate does for its window.
+func outlastsSeries(op *eval.Operation) bool { return op.Window > 0 && op.Lookback == 0 }
+
+// mayMove reports whether a pod whose owner matches may return under its name on another node. A node knows only its own
+// pods, so its join would omit the earlier series of such a pod.
+func mayMove(owners model.Matchers) bool {
+	hasUniqueNames := func(workloadType string) bool {
+		return slices.Contains([]string{"daemonset", "deployment", "job", "replicaset", "staticpod"}, workloadType)
 	}
-	return p.placeholder(found)
+	return !catalog.RequiresOneOf(owners, "workload_type", hasUniqueNames)
+}
+
+// byPod returns a replacement for factor * x within an aggregation that joins it with pods. If the operator allows, it has
+// one series for each pod and group. factor may be nil. joined lists the labels that the join adds.
+func byPod(a *parser.AggregateExpr, x parser.Expr, factor *parser.NumberLiteral, joined []string) parser.Expr {
+	if slices.Contains([]parser.ItemType{parser.SUM, parser.MIN, parser.MAX}, a.Op) {
+		grouping := []string{model.NamespaceLabel, model.PodLabel}
+		for _, name := range a.Grouping {
+			if !slices.Contains(grouping, name) && !slices.Contains(joined, name) {
+				grouping = append(grouping, name)
+			}
+		}
+		x = &parser.AggregateExpr{Op: a.Op, Grouping: grouping, Expr: x}
+	}
+	return withFactor(x, factor)
+}
+
+// withFactor reverses [withoutFactor].
+func withFactor(e parser.Expr, factor *parser.NumberLiteral) parser.Expr {
+	if factor == nil {
+		return e
+	}
+	return &parser.ParenExpr{Expr: &parser.BinaryExpr{Op: parser.MUL, LHS: e, RHS: factor}}
 }
 
 // A podFactor is the multiplication of an expression with a family that is 1 for each pod.
 type podFactor struct {
-	left      parser.Expr
+	product   *parser.BinaryExpr // The expression is its left side.
 	selection kubemetrics.Selection
 	offset    int64    // milliseconds
 	included  []string // the labels of group_left
@@ -104,7 +133,7 @@ func (p *planner) podFactor(e parser.Expr, family string) (f podFactor, ok bool)
 		return f, false
 	}
 	// The selection lacks the nodes of the view. They are many, and the left side already selects them.
-	return podFactor{product.LHS, selector.StateSelection(v.LabelMatchers, m.States...), v.OriginalOffset.Milliseconds(), matching.Include}, true
+	return podFactor{product, selector.StateSelection(v.LabelMatchers, m.States...), v.OriginalOffset.Milliseconds(), matching.Include}, true
 }
 
 func identifiesPod(names []string) bool {

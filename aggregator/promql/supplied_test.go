@@ -19,7 +19,7 @@ var notSupplied = map[string][]string{
 		"kube_configmap_info", "kube_endpoint_info", "kube_ingress_info", "kube_networkpolicy_*", "kube_secret_info", "kube_service_info",
 	},
 	"kube-state-metrics 2 has renamed them to `kube_horizontalpodautoscaler_*`": {"kube_hpa_*"},
-	"agents do not keep them from cAdvisor":                                     {"container_cpu_load_average_10s", "container_last_seen", "container_memory_failcnt"},
+	"agents do not keep them from cAdvisor":                                     {"container_cpu_load_average_10s", "container_memory_failcnt"},
 	"current kubelets no longer have them":                                      {"kubelet_node_config_error", "storage_operation_errors_total"},
 	"they are about other programs, which need [scraping](applications.md)":     {"keda_*", "nginx_*", "prometheus_*"},
 }

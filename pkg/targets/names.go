@@ -34,9 +34,14 @@ func IsReservedPrefix(metric string) bool {
 	return found && slices.Contains([]string{"container", "kube", "kubelet", "node"}, prefix)
 }
 
-// IsMachineMetric reports whether a name is one of node_exporter's. A target without a pod may supply it, although
-// Rollcall has it for the cluster's nodes.
+// IsMachineMetric reports whether a target without a pod may supply a metric, although Rollcall has it for the cluster's
+// nodes. Alerts use container_last_seen to watch the containers of other machines.
 func IsMachineMetric(metric string) bool {
+	return IsExporterMetric(metric) || metric == "container_last_seen"
+}
+
+// IsExporterMetric reports whether a name looks like one of node_exporter's.
+func IsExporterMetric(metric string) bool {
 	return strings.HasPrefix(metric, "node_") && !strings.Contains(metric, ":")
 }
 

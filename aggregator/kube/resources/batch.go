@@ -5,6 +5,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -55,6 +56,7 @@ func ConvertCronJob(c *batchv1.CronJob) *state.Resource {
 	optional(&s, "kube_cronjob_spec_failed_job_history_limit", c.Spec.FailedJobsHistoryLimit)
 	optional(&s, "kube_cronjob_spec_successful_job_history_limit", c.Spec.SuccessfulJobsHistoryLimit)
 	s.add("kube_cronjob_status_active", float64(len(c.Status.Active)))
+	s.time("kube_cronjob_next_schedule_time", &metav1.Time{Time: nextSchedule(c)})
 	s.time("kube_cronjob_status_last_schedule_time", c.Status.LastScheduleTime)
 	s.time("kube_cronjob_status_last_successful_time", c.Status.LastSuccessfulTime)
 	return s.resource()

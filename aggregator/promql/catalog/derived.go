@@ -36,6 +36,11 @@ func derivedFamilies() []*Family {
 	}
 	ofExporter := summary.ConstantLabels{model.Nodes: {"job": summary.NodeExporter}}
 	ofContainers := summary.ConstantLabels{model.Containers: summary.KubeletLabels(model.Containers, exposition.Cadvisor)}
+	ofCgroups := summary.ConstantLabels{}
+	for _, kind := range []model.Kinds{model.Nodes, model.Pods, model.Containers} {
+		ofCgroups[kind] = summary.KubeletLabels(kind, exposition.Cadvisor)
+	}
+	measured := &Derivation{value: func(p aggregate.Point, _ float64) float64 { return float64(p.T / 1000) }}
 	started := &Derivation{value: func(_ aggregate.Point, start float64) float64 { return start }}
 	return []*Family{
 		{
@@ -48,10 +53,8 @@ func derivedFamilies() []*Family {
 		},
 		{summary.NewFamily(exposition.StartTime, "When the container was started, in Unix seconds.", model.Measured, ofContainers), started},
 		{summary.NewFamily("node_boot_time_seconds", "When the node was started, in Unix seconds.", model.Measured, ofExporter), started},
-		{
-			summary.NewFamily("node_time_seconds", "When the node was measured, in Unix seconds.", model.Measured, ofExporter),
-			&Derivation{value: func(p aggregate.Point, _ float64) float64 { return float64(p.T / 1000) }},
-		},
+		{summary.NewFamily("node_time_seconds", "When the node was measured, in Unix seconds.", model.Measured, ofExporter), measured},
+		{summary.NewFamily("container_last_seen", "When the container, pod or node was measured, in Unix seconds.", model.Measured, ofCgroups), measured},
 	}
 }
 

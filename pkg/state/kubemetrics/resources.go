@@ -101,6 +101,7 @@ func workloadFamilies() []*Family {
 
 		cronJob.created(), cronJob.labels(),
 		cronJob.sampled("_info", "schedule concurrency_policy timezone", "1, with the schedule."),
+		cronJob.sampled("_next_schedule_time", "", "When the Job after the last one is due, in Unix seconds, unless the CronJob is suspended. The default time zone is UTC."),
 		cronJob.sampled("_spec_suspend", "", "1 if the CronJob is suspended, otherwise 0."),
 		cronJob.sampled("_spec_starting_deadline_seconds", "", "How late a Job may start."),
 		cronJob.sampled("_spec_failed_job_history_limit", "", "Failed Jobs that are kept."),

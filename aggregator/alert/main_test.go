@@ -19,9 +19,11 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -51,6 +53,10 @@ func (f evaluatorFunc) Batch(_ context.Context, queries []promql.Query) (results
 }
 
 func (evaluatorFunc) Unavailable(context.Context, string) []promql.Lack { return nil }
+
+func (evaluatorFunc) Mismatch(context.Context, model.Matchers, string, time.Time) (mismatch.Finding, error) {
+	return mismatch.Finding{}, nil
+}
 
 func (evaluatorFunc) Recordings() *recording.Set { return nil }
 

@@ -98,6 +98,8 @@ type Manager struct {
 	// started is when the aggregator became ready. It has not watched objects before that time.
 	started time.Time
 	store   storeState
+	// nextCheck is the earliest time at which selectors are checked again.
+	nextCheck time.Time
 	// sent holds the alerts of the last notification.
 	sent []Alert
 	// storedResolved holds the resolved alerts of the store, for the history. Only another aggregator may have seen them.
@@ -189,6 +191,7 @@ func (m *Manager) Run(ctx context.Context) {
 		}
 		m.checkComplete()
 		m.record(now)
+		m.checkSelectors(ctx, now)
 	}
 }
 

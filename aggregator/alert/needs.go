@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -20,6 +21,7 @@ import (
 type Catalogue interface {
 	Unavailable(ctx context.Context, text string) []promql.Lack
 	Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report
+	Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (mismatch.Finding, error)
 	Scraped() promql.Scraped
 	Retention() time.Duration
 }
@@ -33,6 +35,8 @@ type needs struct {
 	unknown, scrapable []string
 	// confined is as in [recording.Inputs].
 	confined []model.Matchers
+	// selectors has the selectors of confined that are checked for mistakes.
+	selectors []*checkedSelector
 	// jobs lists the parts of the control plane that the rule selects.
 	jobs []string
 	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
@@ -80,6 +84,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	if g.Source != rule.FromBuiltin {
 		n.stored = in.Stored
 		n.confined = in.Confined
+		n.selectors = checkedSelectorsOf(g.Namespace, in.Confined)
 		n.jobs = builtinJobsOf(in.Stored)
 		n.back = g.Offset + in.Back
 		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)

@@ -27,6 +27,8 @@
 //	journal        the series that the aggregator supplies, such as ALERTS
 //	selector       the metrics that a selector matches
 //	reach          the selectors of a rule that can never match
+//	mismatch       the likely mistake of a selector that matches nothing
+//	spelling       the names that a user may have meant
 //	approximation  the switch between a source's series and their approximations
 //	cache          the results of range queries
 //	seriesset      the series that the engine reads

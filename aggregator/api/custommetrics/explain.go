@@ -1,7 +1,6 @@
 package custommetrics
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/spelling"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -104,23 +104,8 @@ func (r *request) describeUnmatched(m candidate) string {
 	return text
 }
 
-// nearest returns the names that are most like a wanted one, best first. It modifies names.
+// nearest returns the names that are most like a wanted one, best first.
 func nearest(wanted string, names []string) []string {
-	names = slices.DeleteFunc(names, func(name string) bool { return likeness(wanted, name) < 0.5 })
-	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(likeness(wanted, b), likeness(wanted, a)) })
+	names = spelling.Nearest(wanted, names)
 	return names[:min(len(names), maxSuggestions)]
-}
-
-// likeness returns the share of two names that lies in their common prefix and suffix. Unlike an edit distance, it takes
-// linear time.
-func likeness(a, b string) float64 {
-	shorter := min(len(a), len(b))
-	var prefix, suffix int
-	for prefix < shorter && a[prefix] == b[prefix] {
-		prefix++
-	}
-	for prefix+suffix < shorter && a[len(a)-1-suffix] == b[len(b)-1-suffix] {
-		suffix++
-	}
-	return float64(2*(prefix+suffix)) / float64(len(a)+len(b))
 }

@@ -27,7 +27,7 @@ func MayMatchMachines(ms model.Matchers, machines Machines) bool {
 	}
 	isServed := func(name string) bool { return targets.IsMachineMetric(name) && machines.MachinesMayHave(name) }
 	return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
-		return slices.ContainsFunc(listedValues(m, model.NameLabel), isServed)
+		return slices.ContainsFunc(ListedValues(m, model.NameLabel), isServed)
 	})
 }
 

@@ -60,13 +60,13 @@ func MayBeScraped(ms model.Matchers) bool {
 // RequiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.
 func RequiresOneOf(ms model.Matchers, label string, is func(string) bool) bool {
 	return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
-		values := listedValues(m, label)
+		values := ListedValues(m, label)
 		return len(values) > 0 && !slices.ContainsFunc(values, func(value string) bool { return !is(value) })
 	})
 }
 
-// listedValues returns the values of a label that a matcher accepts, or nil if it does not list them.
-func listedValues(m *labels.Matcher, label string) []string {
+// ListedValues returns the values of a label that a matcher accepts, or nil if it does not list them.
+func ListedValues(m *labels.Matcher, label string) []string {
 	switch {
 	case m.Name != label:
 	case m.Type == labels.MatchEqual:

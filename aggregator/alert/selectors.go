@@ -1,0 +1,139 @@
+package alert
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+const (
+	// maxCheckedSelectors limits the selectors of a rule that are checked for mistakes.
+	maxCheckedSelectors = 8
+	// A manager checks selectors every checkEvery, for at most checkTime. It then checks up to maxChecks, of which
+	// maxNamespaceChecks may belong to one untrusted namespace.
+	checkEvery, checkTime         = time.Minute, 2 * time.Second
+	maxChecks, maxNamespaceChecks = 50, 10
+	// maxCheckPause is the longest time between two checks of a selector. maxHintPause applies while it has a hint.
+	maxCheckPause, maxHintPause = time.Hour, 5 * time.Minute
+	// replayCheckTime limits the time for checking the selectors of all rules of a replay.
+	replayCheckTime = 10 * time.Second
+)
+
+// A checkedSelector is a selector of a rule, with the outcome of its last check for mistakes.
+type checkedSelector struct {
+	matchers model.Matchers
+	// namespace is empty for a trusted rule.
+	namespace string
+	hint      string
+	// next is the earliest time of the next check, and pause the time since the last one.
+	next  time.Time
+	pause time.Duration
+}
+
+// checkedSelectorsOf returns the selectors that are worth checking. It omits those of Rollcall's own metrics that all nodes
+// would have to list.
+func checkedSelectorsOf(namespace string, selectors []model.Matchers) (all []*checkedSelector) {
+	seen := map[string]bool{}
+	for _, ms := range selectors {
+		text := ms.Selector("")
+		isNarrow := namespace != "" || ms.Required(model.NamespaceLabel) != "" || catalog.MayBeScraped(ms)
+		if isNarrow && mismatch.Applies(ms) && !seen[text] {
+			seen[text] = true
+			all = append(all, &checkedSelector{matchers: ms, namespace: namespace})
+		}
+	}
+	return all[:min(len(all), maxCheckedSelectors)]
+}
+
+// check updates the hint and the time of the next check. A check that fails keeps the hint.
+func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) {
+	found, err := c.Mismatch(ctx, s.matchers, s.namespace, at)
+	if err == nil {
+		s.hint = found.Hint
+	}
+	s.pause = min(maxCheckPause, max(checkEvery, 2*s.pause))
+	switch {
+	case found.Matches:
+		s.pause = maxCheckPause
+	case s.hint != "":
+		s.pause = min(s.pause, maxHintPause)
+	}
+	s.next = at.Add(s.pause)
+}
+
+// mismatchHint describes the selectors that seem to be mistaken.
+func (n *needs) mismatchHint() string {
+	var hints []string
+	for _, s := range n.selectors {
+		hints = append(hints, s.hint)
+	}
+	return joinNonEmpty("; ", hints...)
+}
+
+// checkSelectors checks the selectors of the working rules that have waited longest. Their hints appear with the next evaluation.
+func (m *Manager) checkSelectors(ctx context.Context, now time.Time) {
+	if now.Before(m.nextCheck) {
+		return
+	}
+	m.nextCheck = now.Truncate(checkEvery).Add(checkEvery)
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	checks := 0
+	ofNamespace := map[string]int{}
+	for _, due := range m.dueSelectors(now) {
+		if ctx.Err() != nil || checks == maxChecks {
+			return
+		}
+		if due.namespace != "" && ofNamespace[due.namespace] == maxNamespaceChecks {
+			continue
+		}
+		checks++
+		ofNamespace[due.namespace]++
+		due.next = now.Add(maxCheckPause) // in case of a panic, which the guard logs
+		_ = m.guard(due.rule, func() { due.check(ctx, m.env.Evaluator, now) })
+	}
+}
+
+// A dueSelector is a selector that is due for a check, with its rule.
+type dueSelector struct {
+	*checkedSelector
+	rule *tracker
+}
+
+// dueSelectors returns the selectors to check, longest wait first.
+func (m *Manager) dueSelectors(now time.Time) (all []dueSelector) {
+	for _, g := range m.groups {
+		for _, r := range g.rules {
+			if r.needs == nil || r.status.Health != OK {
+				continue
+			}
+			for _, s := range r.needs.selectors {
+				if s.next.IsZero() { // A namespace that keeps editing its rules must not get ahead of the others.
+					s.next = now
+				}
+				if !now.Before(s.next) {
+					all = append(all, dueSelector{s, &r.tracker})
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b dueSelector) int { return a.next.Compare(b.next) })
+	return all
+}
+
+// checkSelectors checks the selectors of a replayed rule, as far as the replay has time left for that.
+func (r *replay) checkSelectors(ctx context.Context, n *needs, at time.Time) {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, *r.checkTime)
+	defer cancel()
+	for _, s := range n.selectors {
+		if ctx.Err() == nil {
+			s.check(ctx, r.history, at)
+		}
+	}
+	*r.checkTime -= time.Since(began)
+}

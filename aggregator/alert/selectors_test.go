@@ -1,0 +1,48 @@
+package alert
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// An allMistaken is an evaluator that has a hint for each selector, and counts its checks.
+type allMistaken struct {
+	Evaluator
+	checks *atomic.Int64
+}
+
+func (e allMistaken) Mismatch(_ context.Context, _ model.Matchers, namespace string, _ time.Time) (mismatch.Finding, error) {
+	e.checks.Add(1)
+	return mismatch.Finding{Hint: "mistaken in " + namespace}, nil
+}
+
+func TestOneNamespaceCannotUseUpTheChecksOfSelectors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var many []rule.Rule
+		for i := range 2 * maxChecks {
+			many = append(many, rule.Rule{Alert: fmt.Sprint("A", i), Expr: `kube_pod_info{pod="a"}`})
+		}
+		rules := &fixedRules{groups: []rule.Group{
+			{Name: "many", Namespace: "blog", Rules: many},
+			{Name: "one", Namespace: "shop", Rules: many[:1]},
+		}}
+		evaluator := allMistaken{constant(), new(atomic.Int64)}
+		m, _ := start(t, Config{}, Env{Rules: rules, Evaluator: evaluator}, new(inbox))
+		after(2)
+		if got := m.Groups(nil)[1].Rules[0].Hints; !strings.Contains(got, "mistaken in shop") {
+			t.Errorf("got the hints %q", got)
+		}
+		if got, limit := evaluator.checks.Load(), int64(3*(maxNamespaceChecks+1)); got > limit {
+			t.Errorf("got %d checks in three evaluations, want at most %d", got, limit)
+		}
+	})
+}

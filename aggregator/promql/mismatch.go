@@ -1,0 +1,65 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// mismatchWindow is the time whose series [Evaluator.Mismatch] lists. It has a scrape of any usual interval, and routing
+// knows the nodes of its targets.
+const mismatchWindow = 10 * time.Minute
+
+var errIncompleteListing = errors.New("the list of labels may be incomplete")
+
+// Mismatch runs [mismatch.Check] on the series shortly before a time. namespace is like [Query.Namespace].
+func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (found mismatch.Finding, err error) {
+	own := *e
+	if namespace != "" {
+		own.cfg.MaxSamples = max(1, e.cfg.MaxSamples/namespacePart)
+		if query.CallerOf(ctx) == nil {
+			ctx = query.Within(ctx, namespace)
+		}
+	}
+	opts := Options{Timeout: e.cfg.Timeout, MinShare: AnyShare, Recordings: e.Recordings().For(namespace)}
+	err = own.Do(ctx, opts, func(ctx context.Context, s *Session) (err error) {
+		recent := Period{at.Add(-mismatchWindow).UnixMilli(), at.UnixMilli()}
+		found, err = mismatch.Check(ctx, periodLister{s, recent}, ms)
+		return err
+	})
+	return found, err
+}
+
+// A periodLister is a [mismatch.Lister] for the series of a period.
+type periodLister struct {
+	session *Session
+	period  Period
+}
+
+func (l periodLister) LabelNames(ctx context.Context, ms model.Matchers) ([]string, error) {
+	return completeList(l.session.LabelNames(ctx, l.resolve(ctx, ms), l.period))
+}
+
+func (l periodLister) LabelValues(ctx context.Context, name string, ms model.Matchers) ([]string, error) {
+	return completeList(l.session.LabelValues(ctx, name, l.resolve(ctx, ms), l.period))
+}
+
+func (l periodLister) resolve(ctx context.Context, ms model.Matchers) []selector.Selector {
+	return []selector.Selector{l.session.evaluator.resolver.Resolve(ctx, ms)}
+}
+
+// completeList returns an error if a list has warnings.
+func completeList(list []string, all annotations.Annotations, err error) ([]string, error) {
+	if warnings, _ := Texts(all, ""); len(warnings) > 0 {
+		return nil, cmp.Or(err, errIncompleteListing)
+	}
+	return list, err
+}

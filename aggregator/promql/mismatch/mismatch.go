@@ -1,0 +1,185 @@
+// Package mismatch explains why a selector has no series, if the series that exist suggest a mistake.
+//
+// Many correct selectors have no series until something fails. A metric or a value that has not appeared is therefore no
+// mistake. A label that the metric lacks is one, and so is a misspelt value, or a job that no target has.
+package mismatch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/spelling"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const (
+	// maxMatchers limits the matchers of a selector that are examined. Each takes up to three listings.
+	maxMatchers = 6
+	// maxAlternatives limits the values of a pattern such as a|b that are compared with each value of a label.
+	maxAlternatives = 8
+	// maxListed limits the labels that a hint lists.
+	maxListed = 6
+)
+
+// A Lister lists the labels of the recent series that a reader may see, in sorted order. It fails unless the list is complete.
+type Lister interface {
+	LabelNames(ctx context.Context, ms model.Matchers) ([]string, error)
+	LabelValues(ctx context.Context, name string, ms model.Matchers) ([]string, error)
+}
+
+// A Finding is the outcome of [Check].
+type Finding struct {
+	// Matches is set if the selector has series.
+	Matches bool
+	// Hint names the selector and its likely mistake, or is empty.
+	Hint string
+}
+
+// Applies reports whether [Check] can find a mistake in a selector.
+func Applies(ms model.Matchers) bool {
+	return ms.Required(model.NameLabel) != "" && len(demands(ms)) > 0
+}
+
+// demands returns the matchers that need a label, those of a target's labels first.
+func demands(ms model.Matchers) model.Matchers {
+	all := slices.DeleteFunc(ms.Without(model.NameLabel), func(m *labels.Matcher) bool { return m.Matches("") })
+	all = all.Only(targetLabels()...).With(all.Without(targetLabels()...)...)
+	return all[:min(len(all), maxMatchers)]
+}
+
+// targetLabels returns the labels by which selectors choose an application.
+func targetLabels() []string { return []string{model.NamespaceLabel, targets.JobLabel, "service"} }
+
+// Check examines a selector that satisfies [Applies]. The hint has only what the lister returns.
+func Check(ctx context.Context, l Lister, ms model.Matchers) (Finding, error) {
+	names, err := l.LabelNames(ctx, ms)
+	if err != nil || len(names) > 0 {
+		return Finding{Matches: err == nil}, err
+	}
+	s := search{lister: l, known: ms.Only(model.NameLabel), isScraped: catalog.MayBeScraped(ms)}
+	reason, err := s.run(ctx, demands(ms))
+	if err != nil || reason == "" {
+		return Finding{}, err
+	}
+	text := ms.Without(model.NameLabel).Selector(ms.Required(model.NameLabel))
+	return Finding{Hint: fmt.Sprintf("%.300s matches no recent series: %s", text, reason)}, nil
+}
+
+// A search looks for the matcher that is mistaken.
+type search struct {
+	lister Lister
+	// known selects the metric in the application, as far as that has series. names has their labels.
+	known model.Matchers
+	names []string
+	// isScraped is false for Rollcall's own metrics, whose labels package reach checks.
+	isScraped bool
+}
+
+// run returns the first mistake among some matchers, or "".
+func (s *search) run(ctx context.Context, demands model.Matchers) (reason string, err error) {
+	s.names, err = s.lister.LabelNames(ctx, s.known)
+	if err != nil || len(s.names) == 0 {
+		return "", err
+	}
+	for _, m := range demands {
+		if !slices.Contains(s.names, m.Name) {
+			return s.explainLabel(m), nil
+		}
+		values, err := s.lister.LabelValues(ctx, m.Name, s.known)
+		if err != nil {
+			return "", err
+		}
+		matches := slices.ContainsFunc(values, m.Matches)
+		ofTarget := slices.Contains(targetLabels(), m.Name)
+		switch {
+		case ofTarget && !matches: // The series of other applications show nothing about the remaining matchers.
+			return s.explainTarget(ctx, m, values)
+		case ofTarget:
+			s.known = s.known.With(m)
+			s.names, err = s.lister.LabelNames(ctx, s.known)
+		case !matches:
+			reason = explainValue(m, values)
+		}
+		if err != nil || reason != "" {
+			return reason, err
+		}
+	}
+	return "", nil
+}
+
+// explainLabel returns the mistake of a matcher whose label no series has, or "".
+func (s *search) explainLabel(m *labels.Matcher) string {
+	if !s.isScraped {
+		return ""
+	}
+	reason := fmt.Sprintf("the metric has no label %.100s", m.Name)
+	if mayComeWithErrors(m) {
+		if i := slices.IndexFunc(s.names, func(name string) bool { return spelling.IsTypo(m.Name, name) }); i >= 0 {
+			return fmt.Sprintf("%s, and the nearest is %.100q", reason, s.names[i])
+		}
+		return ""
+	}
+	common := append(targetLabels(), model.NameLabel, model.PodLabel, model.ContainerLabel, "instance", "endpoint")
+	own := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return slices.Contains(common, name) })
+	if name := nearest(m.Name, slices.DeleteFunc(s.names, func(name string) bool { return name == model.NameLabel })); name != "" {
+		return fmt.Sprintf("%s, and the nearest is %.100q", reason, name)
+	}
+	if len(own) > 0 {
+		return fmt.Sprintf("%s, but has %.200q", reason, strings.Join(own[:min(len(own), maxListed)], ", "))
+	}
+	return reason
+}
+
+// mayComeWithErrors reports whether only the series of failures may have a matcher's label, as with OpenTelemetry's error_type.
+func mayComeWithErrors(m *labels.Matcher) bool {
+	acceptsAny := m.Type == labels.MatchNotEqual || m.Value == ".+"
+	isInName := func(word string) bool { return strings.Contains(m.Name, word) }
+	return acceptsAny || slices.ContainsFunc([]string{"err", "exception", "fail", "reason"}, isInName)
+}
+
+// explainTarget returns the mistake of a matcher of a target's label that accepts none of the metric's values, or "".
+func (s *search) explainTarget(ctx context.Context, m *labels.Matcher, values []string) (string, error) {
+	if !s.isScraped {
+		return explainValue(m, values), nil
+	}
+	if m.Name == targets.JobLabel && slices.Contains(targets.BuiltinJobs(), m.Value) { // A cluster may hide its control plane.
+		return "", nil
+	}
+	ofTargets, err := s.lister.LabelValues(ctx, m.Name, model.Matchers{model.Equal(model.NameLabel, targets.Up)})
+	if err != nil || slices.ContainsFunc(ofTargets, m.Matches) {
+		return "", err
+	}
+	reason := fmt.Sprintf("no target has such a value of %s", m.Name)
+	if value := nearest(m.Value, slices.Concat(values, ofTargets)); value != "" {
+		reason += fmt.Sprintf(", and the nearest is %.100q", value)
+	}
+	return reason, nil
+}
+
+// explainValue returns the mistake of a matcher that accepts none of its label's values, or "".
+func explainValue(m *labels.Matcher, values []string) string {
+	wanted := catalog.ListedValues(m, m.Name)
+	for _, one := range wanted[:min(len(wanted), maxAlternatives)] {
+		if i := slices.IndexFunc(values, func(value string) bool { return spelling.IsTypo(one, value) }); i >= 0 {
+			return fmt.Sprintf("the nearest value of %.100s is %.100q", m.Name, values[i])
+		}
+	}
+	return ""
+}
+
+// nearest returns the name that is most like a wanted one, or else the first that contains it, or "".
+func nearest(wanted string, names []string) string {
+	if near := spelling.Nearest(wanted, names); len(near) > 0 {
+		return near[0]
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return wanted != "" && strings.Contains(name, wanted) }); i >= 0 {
+		return names[i]
+	}
+	return ""
+}

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -49,6 +50,8 @@ type needs struct {
 	absence bool
 	// callsAbsent is set if that is the rule's purpose.
 	callsAbsent bool
+	// callsHistogram is as in [promql.CallsHistogramFunction].
+	callsHistogram bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
 	shortfall bool
 	// lowRate is set if the rule matches a rate or increase that is too low, as missed scrapes make it.
@@ -63,12 +66,15 @@ type needs struct {
 	stored []model.Matchers
 	// rewritesLabels is set if the labels of its result may differ from those of the series that decide it.
 	rewritesLabels bool
-	// unreachable is nil until [needs.lacks] has checked the selectors. It does so again only if hidden or machines changes.
+	// unreachable is nil until [needs.lacks] has checked the selectors. It does so again only if a later field changes.
 	// hidden has those of probes whose series only other namespaces have, and machines is [needs.machineSelectors].
-	unreachable *reach.Report
-	hidden      []probe
-	machines    int
-	err         error
+	// whyUnsupplied is [needs.unsupplied].
+	unreachable   *reach.Report
+	hidden        []probe
+	machines      int
+	whyUnsupplied map[string]string
+
+	err error
 }
 
 // needsOf analyzes a rule of a group.
@@ -97,6 +103,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	recordsRate := slices.ContainsFunc(in.Exprs[1:], isRate)
 	for _, input := range in.Exprs {
 		n.lowRate = n.lowRate || matchesLowRate(input.Expr, recordsRate)
+		n.callsHistogram = n.callsHistogram || promql.CallsHistogramFunction(input.Expr)
 		n.inspect(input.Expr, recordsTotal)
 		if input.ReadsOwnMetrics {
 			n.ofOwnMetrics = append(n.ofOwnMetrics, input.Text)
@@ -213,8 +220,10 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 		return all
 	}
 	machines := n.machineSelectors(c)
-	isOutdated := machines != n.machines || !slices.Equal(hidden, n.hidden)
+	whyUnsupplied := n.unsupplied(c.Scraped(), scope.Namespace)
+	isOutdated := machines != n.machines || !slices.Equal(hidden, n.hidden) || !maps.Equal(whyUnsupplied, n.whyUnsupplied)
 	if n.unreachable == nil || isOutdated {
+		scope.Unsupplied = func(ms model.Matchers) string { return whyUnsupplied[ms.Selector("")] }
 		scope.Hidden = func(ms model.Matchers) bool {
 			p, ok := probeOf(scope.Namespace, ms)
 			return ok && slices.Contains(hidden, p)
@@ -226,6 +235,7 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 		n.unreachable = &report
 		n.hidden = hidden
 		n.machines = machines
+		n.whyUnsupplied = whyUnsupplied
 	}
 	if n.unreachable.Decisive {
 		return n.unreachable.Lacks

@@ -112,6 +112,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 			return nil, err
 		}
 	}
+	ofNative, err := s.checkNative(ctx, expr)
+	if err != nil {
+		return nil, err
+	}
 	infos := ratesOfGauges(expr) // before the planner modifies expr
 	if err := limits.CheckSubqueries(expr, end.Sub(start).Seconds(), e.cfg.Resolution, e.cfg.MaxSamples); err != nil {
 		return nil, &InvalidError{err}
@@ -162,6 +166,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {
 		roundMatrix(matrix)
 	}
+	result.Warnings.Merge(ofNative)
 	if !isEmpty(result.Value) {
 		result.Warnings.Merge(infos)
 	}

@@ -31,6 +31,8 @@ type Scope struct {
 	Recordings *recording.Set
 	// Hidden, if not nil, reports whether only other namespaces have the scraped series of a selector.
 	Hidden func(model.Matchers) bool
+	// Unsupplied, if not nil, returns why no target supplies the series of a selector, or "".
+	Unsupplied func(model.Matchers) string
 }
 
 // mayBeScraped reports whether scraped series can match. Machines belong to trusted namespaces.
@@ -148,5 +150,5 @@ func (c *checker) rule(ctx context.Context, r *recording.Entry) outcome {
 
 // trusted returns the scope of a trusted rule.
 func (s *Scope) trusted() Scope {
-	return Scope{Served: s.Served, Scrapes: s.Scrapes, Machines: s.Machines, Recordings: s.Recordings.For("")}
+	return Scope{Served: s.Served, Scrapes: s.Scrapes, Machines: s.Machines, Unsupplied: s.Unsupplied, Recordings: s.Recordings.For("")}
 }

@@ -91,9 +91,16 @@ func (c *checker) scraped(v *parser.VectorSelector) outcome {
 	ms := model.Matchers(v.LabelMatchers)
 	namespace := c.scope.Namespace
 	ofOthers := !ms.Match(model.NamespaceLabel, namespace) || slices.Contains(targets.BuiltinJobs(), ms.Required(targets.JobLabel))
+	var whyUnsupplied string
+	if c.scope.Unsupplied != nil {
+		whyUnsupplied = c.scope.Unsupplied(ms)
+	}
 	switch {
 	case namespace != "" && ofOthers:
 		c.add(c.untrustedLack(v))
+		return empty
+	case whyUnsupplied != "":
+		c.add(Lack{describe(v), whyUnsupplied})
 		return empty
 	case c.scope.Hidden != nil && c.scope.Hidden(ms):
 		c.add(Lack{describe(v, ms.Only(TargetLabels()...)...), fmt.Sprintf(whyHidden, namespace)})

@@ -159,9 +159,6 @@ func (p *Pool) parseScrapeConfig(text []byte) error {
 }
 
 func (p *Pool) setExternal(job string, s *commonSpec, e *endpointSpec) error {
-	if err := s.checkFormats(); err != nil {
-		return err
-	}
 	p.Monitor.job = job
 	p.Monitor.TargetLimit = s.TargetLimit
 	return p.set(s, e)

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,25 +12,19 @@ import (
 // protobuf is the one scrape protocol that agents do not read.
 const protobuf = "PrometheusProto"
 
-// checkFormats refuses what needs protobuf.
-func (s *commonSpec) checkFormats() error {
-	isText := func(protocol string) bool { return protocol != protobuf }
-	switch {
-	case s.ScrapeNativeHistograms || s.ConvertToNHCB:
-		return errors.New("native histograms are not supported; remove scrapeNativeHistograms and convertClassicHistogramsToNHCB")
-	case len(s.ScrapeProtocols) > 0 && !slices.ContainsFunc(s.ScrapeProtocols, isText):
-		return errors.New("only the text formats are supported; add one to scrapeProtocols")
-	}
-	return nil
-}
-
 // setFormats sets the formats that agents request and assume. escaping is empty if names may have any characters.
 func (p *Pool) setFormats(s *commonSpec, escaping string) error {
 	p.settings.AssumeOpenMetrics = strings.HasPrefix(s.FallbackScrapeProtocol, "OpenMetrics")
 	if s.FallbackScrapeProtocol == protobuf {
 		p.Notes = append(p.Notes, "a response without a known type is read as text, because protobuf is not supported")
 	}
-	protocols := s.ScrapeProtocols
+	protocols := slices.DeleteFunc(slices.Clone(s.ScrapeProtocols), func(name string) bool { return name == protobuf })
+	switch {
+	case s.ScrapeNativeHistograms || s.ConvertToNHCB:
+		p.Notes = append(p.Notes, "histograms are scraped as text, because native histograms are not supported; query their series _bucket, _sum and _count")
+	case len(protocols) == 0 && len(s.ScrapeProtocols) > 0:
+		p.Notes = append(p.Notes, "text is requested, because protobuf is not supported")
+	}
 	if len(protocols) == 0 && escaping == "" {
 		return nil
 	}
@@ -47,9 +40,6 @@ func (p *Pool) setFormats(s *commonSpec, escaping string) error {
 	}
 	var accepted []string
 	for _, name := range protocols {
-		if name == protobuf {
-			continue
-		}
 		if unused[name] == "" {
 			return fmt.Errorf("scrapeProtocols: %.64q is unknown, or occurs twice", name)
 		}

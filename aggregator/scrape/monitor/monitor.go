@@ -146,7 +146,7 @@ func (m *Monitor) check(s *spec, endpoints int) error {
 	case !m.trusted && (endpoints > maxEndpoints || labels > maxLabels):
 		return fmt.Errorf("a monitor of an untrusted namespace may have %d endpoints, and %d labels in its selector or in a list", maxEndpoints, maxLabels)
 	}
-	return s.checkFormats()
+	return nil
 }
 
 func (m *Monitor) setNamespaces(s *selectionSpec) error {

@@ -358,3 +358,15 @@ func TestScrapeProtocols(t *testing.T) {
 		}
 	}
 }
+
+func TestMonitorsThatNeedProtobufAreScrapedAsText(t *testing.T) {
+	for field, want := range map[string]string{
+		"scrapeNativeHistograms: true":         "native histograms are not supported",
+		"convertClassicHistogramsToNHCB: true": "native histograms are not supported",
+		"scrapeProtocols: [PrometheusProto]":   "text is requested",
+	} {
+		m := parse(t, PodMonitor, "shop", `{`+field+`, podMetricsEndpoints: [{port: prom}]}`)
+		wantPart(t, describe(testPod(), nil, m), "http://")
+		wantPart(t, strings.Join(m.Pools[0].Notes, "; "), want)
+	}
+}

@@ -29,7 +29,7 @@ var fieldSupport = []struct{ names, support string }{
 	{"bearerTokenFile", "Refused unless it is `" + tokenFile + "` and the monitor is trusted. The token is sent only over HTTPS, and not to confined targets."},
 	{"caFile", "Refused unless it is `" + caFile + "`."},
 	{"followRedirects", "Supported only within the target's own address."},
-	{"scrapeProtocols", "The text formats are supported. `" + protobuf + "` is ignored, or refused if it is the only one."},
+	{"scrapeProtocols", "The text formats are supported. `" + protobuf + "` is ignored, with a note if it is the only one."},
 	{"fallbackScrapeProtocol", "The text formats are supported. With `" + protobuf + "`, the response is read as text, with a note."},
 	{"targets", "`staticConfig` and `ingress` are supported. If both are set, `ingress` is ignored, with a note."},
 	{"url", "Supported. It must be a host and a port."},
@@ -37,7 +37,8 @@ var fieldSupport = []struct{ names, support string }{
 	{"nameValidationScheme nameEscapingScheme", "They select the escaping that agents request from the target."},
 	{"enableHttp2 keepDroppedTargets scrapeClassicHistograms nativeHistogramBucketLimit nativeHistogramMinBucketFactor selectorMechanism", "Ignored."},
 	{"filterRunning", "Refused if `false`."},
-	{"scrapeNativeHistograms convertClassicHistogramsToNHCB proxyFromEnvironment", "Refused if `true`."},
+	{"scrapeNativeHistograms convertClassicHistogramsToNHCB", "Ignored, with a note. Histograms keep their classic series."},
+	{"proxyFromEnvironment", "Refused if `true`."},
 	{"attachMetadata", "Refused if `node` is `true`."},
 }
 

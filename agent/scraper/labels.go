@@ -115,7 +115,10 @@ func (l *labeler) isReserved(series labels.Labels) bool {
 	mimics := targets.IsReservedPrefix(name) || targets.IsScrapeMetric(name)
 	// A forged marker would make the results of other tenants incomplete.
 	listed = listed || name == targets.MarkerMetric
-	return listed || confined && mimics || targets.IsReservedJob(series.Get(targets.JobLabel), confined)
+	job := series.Get(targets.JobLabel)
+	// A Prometheus that is federated would repeat the series of the cluster's nodes.
+	isRelayed := job == targets.NodeExporter && l.target.Labels.Get(targets.JobLabel) != job
+	return listed || (confined && mimics) || isRelayed || targets.IsReservedJob(job, confined)
 }
 
 // mayRename reports whether a rule may change the name of a series.

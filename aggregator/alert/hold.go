@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -146,7 +147,9 @@ type holdPolicy struct {
 // subjectOf returns the node that an alert names, or else its pod, or neither.
 func (h *holdPolicy) subjectOf(l labels.Labels) (node string, pod podName) {
 	node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel))
-	scraped := h.scraped && !slices.Contains(targets.OwnJobs(), l.Get(targets.JobLabel))
+	job := l.Get(targets.JobLabel)
+	isOfNode := targets.IsReservedJob(job, false) || (job == targets.NodeExporter && l.Has(summary.ExporterNodeLabel))
+	scraped := h.scraped && !isOfNode
 	if scraped && (l.Has(podLabel) || !h.nodes[node] && !h.gaps[node]) {
 		node = ""
 	}

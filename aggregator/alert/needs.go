@@ -206,6 +206,7 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	for _, name := range names.Missing(c.Scraped() != nil) {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}
+	all = append(all, n.exporterLacks(c.Scraped())...)
 	for _, text := range n.ofOwnMetrics {
 		if ctx.Err() != nil {
 			break

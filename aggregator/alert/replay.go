@@ -82,7 +82,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 		return nil, promql.Invalidf("the replay ends before it starts")
 	}
 	room, recordings := maxReplayedBytes, 0
-	checkTime := replayCheckTime
+	checkTimeLeft := replayCheckTime
 	var all []*replay
 	for _, g := range groups {
 		g.Interval = cfg.intervalOf(&g)
@@ -97,7 +97,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 			all = append(all, &replay{
 				tracker: tracker{rule: r, group: &g, confined: true, alerts: map[string]*entry{}}, cfg: &cfg, history: history, room: &room,
 				result: Replayed{Group: g.Name, Origin: g.Origin, Rule: r, Interval: g.Interval, Health: OK}, index: map[string]int{},
-				checkTime: &checkTime,
+				checkTimeLeft: &checkTimeLeft,
 			})
 		}
 	}
@@ -134,8 +134,8 @@ type replay struct {
 	periods int
 	// room is the rest of maxReplayedBytes.
 	room *int
-	// checkTime is the rest of replayCheckTime.
-	checkTime *time.Duration
+	// checkTimeLeft is the rest of replayCheckTime.
+	checkTimeLeft *time.Duration
 }
 
 func (r *replay) run(ctx context.Context, records *recording.Set, start, end time.Time) error {

@@ -128,12 +128,12 @@ func (m *Manager) dueSelectors(now time.Time) (all []dueSelector) {
 // checkSelectors checks the selectors of a replayed rule, as far as the replay has time left for that.
 func (r *replay) checkSelectors(ctx context.Context, n *needs, at time.Time) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, *r.checkTime)
+	ctx, cancel := context.WithTimeout(ctx, *r.checkTimeLeft)
 	defer cancel()
 	for _, s := range n.selectors {
 		if ctx.Err() == nil {
 			s.check(ctx, r.history, at)
 		}
 	}
-	*r.checkTime -= time.Since(began)
+	*r.checkTimeLeft -= time.Since(began)
 }

@@ -1,9 +1,39 @@
 package alert
 
 import (
+	"slices"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
+
+const (
+	whyNoExporter = "Rollcall does not have this metric; scrape node_exporter for it, in one of alerts.trustedNamespaces"
+	whyUnreported = "Rollcall does not have this metric, and no node_exporter has reported it; its collector may be off"
+	// exporterMetric is a metric that each node_exporter has, and Rollcall does not.
+	exporterMetric = "node_scrape_collector_success"
+)
+
+// exporterLacks returns the rule's selectors that need a target with the job of node_exporter, unless there is such a target.
+// Like an unknown metric, they stop a rule in any position. scraped may be nil.
+func (n *needs) exporterLacks(scraped promql.Scraped) (all []promql.Lack) {
+	if scraped == nil || scraped.HasJob(targets.NodeExporter) {
+		return nil
+	}
+	for _, ms := range n.stored {
+		name := ms.Required(model.NameLabel)
+		if name == "" || ms.Required(targets.JobLabel) != targets.NodeExporter || !catalog.MayBeScraped(ms) {
+			continue
+		}
+		lack := promql.Lack{Name: ms.Only(targets.JobLabel).Selector(name), Why: whyNoExporter}
+		if !slices.Contains(all, lack) {
+			all = append(all, lack)
+		}
+	}
+	return all
+}
 
 // unsupplied returns the reasons why targets do not supply the series of some selectors, by the text of each selector.
 // scraped may be nil.
@@ -13,7 +43,7 @@ func (n *needs) unsupplied(scraped promql.Scraped, namespace string) map[string]
 		return reasons
 	}
 	for _, ms := range n.stored {
-		var why string
+		why := n.whyNotExported(scraped, ms)
 		if n.needsNative(scraped, ms, namespace) {
 			why = promql.WhyNative
 		}
@@ -22,6 +52,20 @@ func (n *needs) unsupplied(scraped promql.Scraped, namespace string) map[string]
 		}
 	}
 	return reasons
+}
+
+// whyNotExported returns the reason if a selector needs a metric of node_exporter that no target has had, or else "".
+// A rule about absent series works without the metric.
+func (n *needs) whyNotExported(scraped promql.Scraped, ms model.Matchers) string {
+	name := ms.Required(model.NameLabel)
+	isOfExporter := targets.IsExporterMetric(name) && ms.Match(targets.JobLabel, targets.NodeExporter) && catalog.MayBeScraped(ms)
+	switch {
+	case !isOfExporter || n.absence || scraped.Has("", name):
+		return ""
+	case scraped.HasJob(targets.NodeExporter) || scraped.Has("", exporterMetric):
+		return whyUnreported
+	}
+	return whyNoExporter
 }
 
 // needsNative reports whether a selector of the rule needs a native histogram.

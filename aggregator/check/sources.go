@@ -12,8 +12,8 @@ import (
 // for an unknown source.
 func probeOf(source string) string {
 	return map[string]string{
-		"proc":     `node_load1{job="node-exporter"}`,
-		"host":     `node_network_receive_packets_total{job="node-exporter"}`,
+		"proc":     `node_load1{job="node-exporter", kubernetes_node!=""}`, // Other machines may have this job.
+		"host":     `node_network_receive_packets_total{job="node-exporter", kubernetes_node!=""}`,
 		"cadvisor": "container_network_receive_packets_total",
 		"kubelet":  `go_goroutines{job="kubelet"}`, // Scraped applications have this metric too.
 	}[source]

@@ -62,7 +62,7 @@ type Scraped interface {
 	catalog.Machines
 	// Has reports whether a target has had a metric that may belong to a namespace, or to any if that is empty.
 	Has(namespace, metric string) bool
-	// HasJob reports whether a target has had one of [targets.BuiltinJobs].
+	// HasJob reports whether a target has had [targets.NodeExporter], or one of [targets.BuiltinJobs].
 	HasJob(job string) bool
 	// Metrics returns the metrics of some namespaces by name. The caller owns the map.
 	Metrics(visible func(namespace string) bool) map[string]targets.Metric

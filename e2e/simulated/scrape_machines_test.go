@@ -15,14 +15,14 @@ import (
 )
 
 // addMachine starts node_exporter outside the cluster. It has a load of 6, and almost no available memory.
-func (c *churn) addMachine() (instance string, fail func()) {
+func (c *churn) addMachine(job string) (instance string, fail func()) {
 	vm := c.startExporter()
 	vm.serves(func(age time.Duration) string {
 		const gauges = "node_load1 6\nnode_uname_info 1\nnode_memory_MemAvailable_bytes 1\nnode_memory_MemTotal_bytes 1000\n"
 		return gauges + fmt.Sprintf("node_cpu_seconds_total{mode=\"idle\"} %v\n", 1000+age.Seconds())
 	})
 	instance = vm.address.String()
-	spec := `{"jobName": "vms", "staticConfigs": [{"targets": [` + strconv.Quote(instance) + `]}]}`
+	spec := `{"jobName": ` + strconv.Quote(job) + `, "staticConfigs": [{"targets": [` + strconv.Quote(instance) + `]}]}`
 	c.setMonitor(&monitor.Object{Kind: monitor.ScrapeConfig, Namespace: trustedNamespace, Name: "vms", Spec: spec})
 	return instance, func() { vm.serves(func(time.Duration) string { return "not metrics" }) }
 }
@@ -51,7 +51,7 @@ func TestSelectorsMatchMachines(t *testing.T) {
 		c.advance(200)
 		c.wantValue(`sum(node_load1)`, 190, "6")
 		c.wantResponse(http.StatusOK, "without a port", "/api/v1/rules")
-		instance, fail := c.addMachine()
+		instance, fail := c.addMachine("vms")
 		c.advance(900)
 		for query, want := range map[string]string{
 			`count(node_load1{job=~"vms|node-exporter"})`:                 "4",

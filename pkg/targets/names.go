@@ -17,15 +17,21 @@ const (
 	Scheduler         = "kube-scheduler"
 )
 
+// NodeExporter is the job of the nodes' own metrics. Trusted targets may have it too.
+const NodeExporter = "node-exporter"
+
 // OwnJobs returns the jobs whose metrics Rollcall has without scraping.
-func OwnJobs() []string { return []string{"kube-state-metrics", "kubelet", "node-exporter"} }
+func OwnJobs() []string { return []string{"kube-state-metrics", "kubelet", NodeExporter} }
 
 // BuiltinJobs returns the jobs of the built-in targets.
 func BuiltinJobs() []string { return []string{APIServer, ControllerManager, CoreDNS, Etcd, Scheduler} }
 
 // IsReservedJob reports whether the series of a target must not have a job.
 func IsReservedJob(job string, confined bool) bool {
-	return slices.Contains(OwnJobs(), job) || confined && slices.Contains(BuiltinJobs(), job)
+	if job == NodeExporter || slices.Contains(BuiltinJobs(), job) {
+		return confined
+	}
+	return slices.Contains(OwnJobs(), job)
 }
 
 // IsReservedPrefix reports whether a metric name looks like one of Rollcall's own. Confined targets cannot supply it.

@@ -47,14 +47,16 @@ func isReserved(name string) bool {
 	return found || name == ""
 }
 
-func isOwnJob(job string) bool { return targets.IsReservedJob(job, false) }
+func isOwnJob(job string) bool { return slices.Contains(targets.OwnJobs(), job) }
+
+func isReservedJob(job string) bool { return targets.IsReservedJob(job, false) }
 
 // MayBeScraped reports whether scraped series can match in any cluster. See [MayMatchMachines] for further selectors.
 func MayBeScraped(ms model.Matchers) bool {
 	if namesMachineJobs(ms) {
 		return true
 	}
-	return !RequiresOneOf(ms, model.NameLabel, isReserved) && !RequiresOneOf(ms, targets.JobLabel, isOwnJob)
+	return !RequiresOneOf(ms, model.NameLabel, isReserved) && !RequiresOneOf(ms, targets.JobLabel, isReservedJob)
 }
 
 // RequiresOneOf reports whether a matcher of a label lists its values, all of which satisfy is.

@@ -15,7 +15,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
-	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A Resolver finds the metrics that label matchers select.
@@ -123,7 +122,7 @@ func (r Resolver) Definition(rule *catalog.Rule, ms model.Matchers) parser.Expr 
 	expr := rule.Definition(ms)
 	syntax.EachSelector(expr, func(v *parser.VectorSelector) {
 		if r.matchesMachines(v.LabelMatchers) {
-			v.LabelMatchers = append(v.LabelMatchers, model.OneOf(targets.JobLabel, targets.OwnJobs()))
+			v.LabelMatchers = catalog.WithoutMachines(v.LabelMatchers)
 		}
 	})
 	return expr

@@ -34,7 +34,7 @@ type Catalog struct {
 	// names counts the namespaces that have each metric.
 	names map[string]int
 	bytes int
-	// jobs has the time at which each built-in job was last reported.
+	// jobs has the time at which each job of [Catalog.HasJob] was last reported.
 	jobs map[string]time.Time
 	// fetched has the time at which each catalog was fetched.
 	fetched map[targets.Catalog]time.Time
@@ -84,12 +84,18 @@ func (c *Catalog) Has(namespace, metric string) bool {
 }
 
 // MachinesMayHave reports whether a target without a pod may have a metric that Rollcall has for the cluster's nodes.
+// job is empty, or [targets.NodeExporter] to consider only that job.
 // It also returns true until agents have reported, and while a job of such targets has not served any metric.
-func (c *Catalog) MachinesMayHave(metric string) bool {
+func (c *Catalog) MachinesMayHave(job, metric string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	isFilling := c.firstReport.IsZero() || time.Since(c.firstReport) < fillsWithin
-	if isFilling || c.names[metric] > 0 { // Agents refuse these names from other targets.
+	switch {
+	case isFilling:
+		return true
+	case job != "" && c.jobs[job].IsZero():
+		return false
+	case c.names[metric] > 0: // Agents refuse these names from other targets.
 		return true
 	}
 	for name := range c.failing {
@@ -100,7 +106,7 @@ func (c *Catalog) MachinesMayHave(metric string) bool {
 	return false
 }
 
-// HasJob reports whether one of [targets.BuiltinJobs] has had a target that was scraped.
+// HasJob reports whether [targets.NodeExporter] or one of [targets.BuiltinJobs] has had a target that was scraped.
 func (c *Catalog) HasJob(job string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -162,10 +168,11 @@ func (c *Catalog) unknown(catalogs []targets.Catalog) (wanted []targets.Catalog)
 	}
 	for _, one := range catalogs {
 		mayBeMachine := one.Trusted && one.Workload == ""
-		switch {
-		case slices.Contains(targets.BuiltinJobs(), one.Job):
+		isBuiltin := slices.Contains(targets.BuiltinJobs(), one.Job)
+		if isBuiltin || one.Job == targets.NodeExporter {
 			c.jobs[one.Job] = time.Now()
-		case mayBeMachine && one.Hash == "":
+		}
+		if !isBuiltin && mayBeMachine && one.Hash == "" {
 			c.failing[jobName{namespace: one.Namespace, job: one.Job}] = time.Now()
 		}
 		if _, known := c.fetched[one]; !known && one.Hash != "" && len(wanted) < maxFetches && !slices.Contains(wanted, one) {

@@ -179,7 +179,7 @@ func (p *Pool) resultOf(c *candidate) Result {
 
 // checkCandidate returns why a candidate gets no target, whatever the relabelings do.
 func (p *Pool) checkCandidate(c *candidate, confined bool) error {
-	if err := collectedOtherwise(c, p.path); err != nil {
+	if err := collectedOtherwise(c, p.path, confined); err != nil {
 		return err
 	}
 	switch {
@@ -193,17 +193,19 @@ func (p *Pool) checkCandidate(c *candidate, confined bool) error {
 	return nil
 }
 
-// collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping.
-func collectedOtherwise(c *candidate, metricsPath string) error {
+// collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping. A trusted node_exporter
+// is scraped, and agents keep only the metrics that Rollcall lacks.
+func collectedOtherwise(c *candidate, metricsPath string, confined bool) error {
 	for i := range c.pod.Containers {
 		image, _, _ := strings.Cut(c.pod.Containers[i].Image, "@")
 		program, _, _ := strings.Cut(path.Base(image), ":")
+		isExporter := strings.HasSuffix(program, "node-exporter") || strings.HasSuffix(program, "node_exporter")
 		switch {
 		case c.container != nil && c.container != &c.pod.Containers[i], c.pod.Containers[i].CustomResources:
 		case program == "kube-state-metrics":
 			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself", ErrSkipped)
-		case strings.HasSuffix(program, "node-exporter"), strings.HasSuffix(program, "node_exporter"):
-			return fmt.Errorf("%w, because Rollcall has the metrics of node_exporter itself", ErrSkipped)
+		case isExporter && confined:
+			return fmt.Errorf("%w, because Rollcall has the metrics of node_exporter itself; for further ones, see alerts.trustedNamespaces", ErrSkipped)
 		case program == "rollcall-agent" && strings.HasPrefix(metricsPath, "/metrics/"):
 			return fmt.Errorf("%w, because Rollcall has the agent's samples itself", ErrSkipped)
 		}

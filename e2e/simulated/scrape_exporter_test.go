@@ -1,0 +1,52 @@
+package simulated
+
+import (
+	"testing"
+	"time"
+
+	core "k8s.io/api/core/v1"
+)
+
+func TestMachineWithTheJobOfTheNodes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.advance(200)
+		c.wantRules(map[string]string{"Loaded": "ok inactive: ", "Gone": "err inactive: scrape node_exporter"})
+		instance, _ := c.addMachine("node-exporter")
+		c.advance(600)
+		for query, want := range map[string]string{
+			`sum(node_load1)`:                                              "12",
+			`sum(node_load1{job="node-exporter"})`:                         "12",
+			`avg(node_load1{job="node-exporter"})`:                         "3",
+			`count(node_load1{job="node-exporter"} * 1)`:                   "4",
+			`up{job="node-exporter"}`:                                      "1",
+			`node_load1{job="node-exporter", instance="` + instance + `"}`: "6",
+			`ALERTS{alertname=~"Node.*", node=""}`:                         "",
+			`:node_memory_MemAvailable_bytes:sum == bool sum(node_memory_MemAvailable_bytes{node!=""})`: "1",
+		} {
+			c.wantValue(query, 590, want)
+		}
+		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: "})
+	}, readLoads, evaluating(t, `{alert: Loaded, expr: 'node_load1{job="node-exporter"} > 5'}, {alert: Gone, expr: 'absent(up{job="node-exporter"})'}`))
+}
+
+func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
+	t.Parallel()
+	const rules = `{alert: Hot, expr: 'node_hwmon_temp_celsius > 75'}, {alert: HotInJob, expr: 'node_hwmon_temp_celsius{job="node-exporter"} > 75'},
+		{alert: Raid, expr: 'node_md_disks > 0'}, {alert: Either, expr: 'node_md_disks > 0 or node_load1 > 1'}`
+	withScraping(t, func(c *churn) {
+		c.advance(200)
+		const lacking = "err inactive: scrape node_exporter"
+		c.wantRules(map[string]string{"Hot": lacking, "HotInJob": lacking, "Raid": lacking, "Either": "ok firing: node_md_disks"})
+
+		exporter := c.deploy("node-1", trustedNamespace, "exporter")
+		exporter.serves(func(time.Duration) string { return "node_load1 2\nnode_hwmon_temp_celsius 95\n" })
+		c.edit(exporter.pod, func(pod *core.Pod) { pod.Spec.Containers[0].Image = "prometheus/node-exporter:v1" })
+		c.monitor(trustedNamespace, "exporter", `{"podMetricsEndpoints": [{"port": "http", "relabelings": [{"targetLabel": "job", "replacement": "node-exporter"}]}]}`)
+		c.advance(500)
+		c.wantValue(`sum(node_load1)`, 490, "6")
+		c.wantValue(`count(node_load1{job="node-exporter"})`, 490, "3")
+		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Raid": "err inactive: its collector may be off"})
+		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")
+	}, readLoads, evaluating(t, rules))
+}

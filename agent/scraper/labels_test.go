@@ -36,6 +36,7 @@ func TestLabels(t *testing.T) {
 		"removed namespace":          {pool: targets.Pool{MetricRelabelings: set("namespace", "")}, want: `{__name__="m", job="web", namespace="shop"}`},
 
 		"job of the kubelet":        {exposed: []string{"job", "kubelet"}, pool: honoring, trusted: true, want: "refused"},
+		"relayed job of the nodes":  {exposed: []string{"job", "node-exporter"}, pool: honoring, trusted: true, want: "refused"},
 		"job of the API server":     {pool: targets.Pool{MetricRelabelings: set("job", "apiserver")}, want: "refused"},
 		"reserved prefix":           {pool: targets.Pool{MetricRelabelings: set("__name__", "kube_new")}, want: "refused"},
 		"reserved prefix, trusted":  {pool: targets.Pool{MetricRelabelings: set("__name__", "kube_new")}, trusted: true, want: `{__name__="kube_new", job="web", namespace="shop"}`},

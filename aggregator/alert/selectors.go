@@ -131,6 +131,7 @@ func (r *replay) checkSelectors(ctx context.Context, n *needs, at time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, *r.checkTimeLeft)
 	defer cancel()
 	for _, s := range n.selectors {
+		s.namespace = "" // A replay has the rights of ctx.
 		if ctx.Err() == nil {
 			s.check(ctx, r.history, at)
 		}

@@ -10,7 +10,7 @@ var meanings = map[string]string{
 	`sum by (namespace, pod) (container_memory_working_set_bytes{namespace="shop", container!=""}) > 200e6`: `sum by (namespace, pod) (container_memory{namespace="shop"}) > 200e6`,
 	`sum(container_memory_working_set_bytes{image!=""})`:                                                    `sum(container_memory)`,
 
-	`sum by (workload) ( rate(container_cpu_usage_seconds_total{namespace="shop", container!=""}[2m]) * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{workload="web"})`: `sum by (workload) (container_cpu{namespace="shop", workload="web"})`,
+	`sum by (workload) ( container_memory_working_set_bytes{namespace="shop", container!=""} * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{workload="web"})`: `sum by (workload) (container_memory{namespace="shop", workload="web"})`,
 
 	"fleet/Nodes/A":                              `count(node_cpu)`,
 	"fleet/Pods/A":                               `count(pod_cpu)`,

@@ -39,6 +39,7 @@ func TestValidateConfinedTarget(t *testing.T) {
 		"token without TLS": {func(t *Target) { t.Confined, t.Token = false, true }, "only over HTTPS"},
 		"another namespace": {labelled("namespace", "bank"), "namespace is not that of the pod"},
 		"own job":           {labelled("namespace", "shop", "job", "kubelet"), "one of Rollcall's own"},
+		"job of the nodes":  {labelled("namespace", "shop", "job", NodeExporter), "one of Rollcall's own"},
 		"built-in job":      {labelled("namespace", "shop", "job", CoreDNS), "one of Rollcall's own"},
 		"short interval":    {func(t *Target) { t.Interval = 10 * time.Second }, "shorter than 15s"},
 	} {

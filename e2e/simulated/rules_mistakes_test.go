@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +36,9 @@ func TestRulesNameMistakenSelectors(t *testing.T) {
 			"WrongNamespace": `ok inactive: the nearest is "blog"`,
 			"OwnMetric":      `ok inactive: the nearest value of namespace is "shop"`,
 		})
+		const rules = `{groups: [{name: g, rules: [{alert: A, expr: 'calls_total{status=~"5.."} > 0'}]}]}`
+		c.wantResponse(http.StatusOK, "the metric has no label status", "/api/v1/rules/replay",
+			"rules", rules, "namespace", "shop", "start", c.at(300), "end", c.at(480))
 		for _, r := range c.all[0].loadedRules() {
 			for _, foreign := range []string{`"secret"`, "secret,", "hidden", "blog/web"} {
 				if strings.Contains(r.Warning, foreign) {

@@ -79,7 +79,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		const hidden = "err inactive: alerts.trustedNamespaces"
 		c.wantRules(map[string]string{
 			"Exported": hidden, "OfTrustedTarget": hidden, "OfControlPlane": hidden, "OfTrustedJob": hidden,
-			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive",
+			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive: the metric has no label kind",
 			"ModelDown": "ok inactive", "DNSDown": "ok firing: the job coredns", "EitherMetric": "ok firing: never:served",
 			"OfAmbiguous": "ok inactive: blog:ambiguous in blog", "blog:ambiguous": "err: many-to-many", "team:queue": "ok",
 			"AbsentInOtherTeam": hidden, "JobOfOtherTeam": hidden, "RecordedByOtherTeam": hidden,

@@ -22,7 +22,8 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 			`up{job="node-exporter"}`:                                      "1",
 			`node_load1{job="node-exporter", instance="` + instance + `"}`: "6",
 			`ALERTS{alertname=~"Node.*", node=""}`:                         "",
-			`:node_memory_MemAvailable_bytes:sum == bool sum(node_memory_MemAvailable_bytes{node!=""})`: "1",
+			`:node_memory_MemAvailable_bytes:sum unless sum(node_memory_MemAvailable_bytes{node!=""})`: "",
+			`count(instance:node_load1_per_cpu:ratio) == bool count(machine_cpu_cores)`:                "1",
 		} {
 			c.wantValue(query, 590, want)
 		}
@@ -33,11 +34,11 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 	t.Parallel()
 	const rules = `{alert: Hot, expr: 'node_hwmon_temp_celsius > 75'}, {alert: HotInJob, expr: 'node_hwmon_temp_celsius{job="node-exporter"} > 75'},
-		{alert: Raid, expr: 'node_md_disks > 0'}, {alert: Either, expr: 'node_md_disks > 0 or node_load1 > 1'}`
+		{alert: Pool, expr: 'node_zfs_zpool_state > 0'}, {alert: Either, expr: 'node_zfs_zpool_state > 0 or node_load1 > 1'}`
 	withScraping(t, func(c *churn) {
 		c.advance(200)
 		const lacking = "err inactive: scrape node_exporter"
-		c.wantRules(map[string]string{"Hot": lacking, "HotInJob": lacking, "Raid": lacking, "Either": "ok firing: node_md_disks"})
+		c.wantRules(map[string]string{"Hot": lacking, "HotInJob": lacking, "Pool": lacking, "Either": "ok firing: node_zfs_zpool_state"})
 
 		exporter := c.deploy("node-1", trustedNamespace, "exporter")
 		exporter.serves(func(time.Duration) string { return "node_load1 2\nnode_hwmon_temp_celsius 95\n" })
@@ -46,7 +47,7 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.advance(500)
 		c.wantValue(`sum(node_load1)`, 490, "6")
 		c.wantValue(`count(node_load1{job="node-exporter"})`, 490, "3")
-		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Raid": "err inactive: its collector may be off"})
+		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "err inactive: its collector may be off"})
 		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")
 	}, readLoads, evaluating(t, rules))
 }

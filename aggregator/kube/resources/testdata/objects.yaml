@@ -47,7 +47,7 @@
   metadata: {namespace: shop, name: report}
   spec: {schedule: "0 * * * *", timeZone: UTC, concurrencyPolicy: Forbid, suspend: true, startingDeadlineSeconds: 30, failedJobsHistoryLimit: 2, successfulJobsHistoryLimit: 3}
   status: {active: [{name: report-1}], lastScheduleTime: "2026-01-01T01:00:00Z", lastSuccessfulTime: "2026-01-01T00:01:00Z"}
-- {apiVersion: batch/v1, kind: CronJob, metadata: {namespace: shop, name: new}, spec: {schedule: "@daily"}}
+- {apiVersion: batch/v1, kind: CronJob, metadata: {namespace: shop, name: new, creationTimestamp: "2026-01-01T10:00:00Z"}, spec: {schedule: "@daily"}}
 - apiVersion: autoscaling/v2
   kind: HorizontalPodAutoscaler
   metadata: {namespace: shop, name: web, generation: 2}

@@ -63,7 +63,7 @@ func TestCheck(t *testing.T) {
 		`requests{http_code="500"}`:                  `the metric has no label http_code, and the nearest is "code"`,
 		`requests{methd!=""}`:                        `the metric has no label methd, and the nearest is "method"`,
 		`requests{code="500", method="get"}`:         `the nearest value of method is "GET"`,
-		`requests{result=~"sucess|other"}`:           `the nearest value of result is "success"`,
+		`requests{result=~"suxcess|other"}`:          `the nearest value of result is "success"`,
 		`requests{job="cart"}`:                       `no target has such a value of job, and the nearest is "production/cart"`,
 		`up{namespace="${NAMESPACE}"}`:               `no target has such a value of namespace`,
 		`kube_job_failed{namespace="shpo"}`:          `the nearest value of namespace is "shop"`,

@@ -204,7 +204,7 @@ agent:
 persistence: {type: hostPath, hostPath: /data/rollcall}
 copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
 sources: {proc: false, host: true, kubeletMetrics: true, maxDisk: 64Mi}
-scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 70000, maxNamespaceSeries: 5000}
+scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 70000, maxNamespaceSeries: 5000, shared: ['a{namespace="b"}']}
 agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:

@@ -29,7 +29,7 @@ func flagsWith(workload map[string]any, prefixes ...string) string {
 func TestScrapeValuesNeedEnabled_Slow(t *testing.T) {
 	t.Parallel()
 	const values = `
-scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 1, maxNamespaceSeries: 1, diskPerDay: 1Gi}
+scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 1, maxNamespaceSeries: 1, diskPerDay: 1Gi, shared: ['a{namespace="b"}']}
 alerts: {trustedNamespaces: [a]}`
 	if !reflect.DeepEqual(rendered(t, values), rendered(t, "")) {
 		t.Error("the values change the objects while scraping is off")
@@ -42,7 +42,7 @@ func TestScrapeFlags_Slow(t *testing.T) {
 	for _, tt := range []struct{ name, scrape, alerts, agent, aggregator string }{
 		{"defaults", "", "", "--scrape", "--scrape"},
 		{
-			"removed values", "interval: null, annotations: null, controlPlane: null, maxSeries: null, maxNamespaceSeries: null", "",
+			"removed values", "interval: null, annotations: null, controlPlane: null, maxSeries: null, maxNamespaceSeries: null, shared: null", "",
 			"--scrape", "--scrape",
 		},
 		{
@@ -51,6 +51,10 @@ func TestScrapeFlags_Slow(t *testing.T) {
 			"--scrape --scrape-interval=1m --scrape-annotations=false --scrape-control-plane=false",
 		},
 		{"the default of an earlier chart", "maxNamespaceSeries: 10000", "", "--scrape --scrape-max-namespace-series=10000", "--scrape"},
+		{
+			"shares", `shared: ['{namespace="", __name__=~"a|b"}', 'c{job="d",namespace="e"} by team']`, "",
+			"--scrape", `--scrape --scrape-share={namespace="", __name__=~"a|b"} --scrape-share=c{job="d",namespace="e"} by team`,
+		},
 		{"trust without alerts", "", "trustedNamespaces: [a, b]", "--scrape", trusted},
 		{"trust with alerts", "", "trustedNamespaces: [a, b], enabled: true", "--scrape", trusted},
 		{"trust with PrometheusRules", "", "trustedNamespaces: [a, b], prometheusRules: true", "--scrape", trusted},
@@ -61,6 +65,16 @@ func TestScrapeFlags_Slow(t *testing.T) {
 		}
 		if got := flagsWith(all[aggregators], "--scrape", "--alert-trusted"); got != tt.aggregator {
 			t.Errorf("%s: aggregators have %s, want %s", tt.name, got, tt.aggregator)
+		}
+	}
+}
+
+func TestInvalidShares_Slow(t *testing.T) {
+	t.Parallel()
+	for _, selector := range []string{`aws_depth`, `a{exported_namespace="b"}`, `a{namespace=~"b"}`, `a{namespace="b"} by`, `sum(a{namespace="b"})`} {
+		_, err := helm(t, "scrape: {enabled: true, shared: ['"+selector+"']}")
+		if err == nil || !strings.Contains(err.Error(), "scrape.shared has `"+selector+"`") {
+			t.Errorf("%s: got %v, want an error that names the selector", selector, err)
 		}
 	}
 }

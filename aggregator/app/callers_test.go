@@ -32,6 +32,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -55,6 +56,7 @@ const resolution = 15 * time.Second
 type cluster struct {
 	vault, busy int
 	sale        bool // shop has one more pod
+	shares      bool // it has the series of [cluster.scraped], and the aggregator has [shareFlags]
 	begin       int64
 	whole       atomic.Bool // node-lost answers
 }
@@ -150,7 +152,7 @@ func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail
 	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
 }
 
-// Series implements [fleet.Agents], for agents without sources.
+// Series implements [fleet.Agents], for agents whose only source may be scraping.
 func (c *cluster) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
 	if err := c.Probe(ctx, node); err != nil && r.ReadsSummary() {
 		return agents.SeriesReply{}, err
@@ -159,6 +161,9 @@ func (c *cluster) Series(ctx context.Context, node string, r *eval.Request, tail
 		reply, _ := c.Select(ctx, node, q, reserve)
 		return reply.Chunks
 	})}
+	if c.shares {
+		n.Sources = c.scraped(node)
+	}
 	if filter := r.LogFilter(); filter != nil {
 		log := tail(true).Log
 		n.Log = log.Select(filter)
@@ -211,7 +216,13 @@ type objects struct{ of *cluster }
 func (objects) AddFlags(*pflag.FlagSet)    {}
 func (objects) Validate(*app.Config) error { return nil }
 
-func (o objects) Connect(app.Env) (app.Connection, error) { return app.Connection{Objects: o}, nil }
+func (o objects) Connect(env app.Env) (app.Connection, error) {
+	kube := app.Connection{Objects: o}
+	if o.of.shares {
+		kube.Discovery = discovery.New(env.Config.Discovery(""), env.Log)
+	}
+	return kube, nil
+}
 
 func (o objects) Nodes() iter.Seq[*hardware.Node] {
 	return func(yield func(*hardware.Node) bool) {
@@ -466,9 +477,13 @@ func newAggregator(t *testing.T, c *cluster) *app.Aggregator {
 	cfg := app.Config{Cluster: objects{c}}
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cfg.AddFlags(set)
-	if err := set.Parse([]string{
+	flags := []string{
 		"--name=aggregator-1", "--gossip-advertise=127.98.4.1", "--listen=", "--debug-listen=127.0.0.1:0", "--metrics-listen=127.98.4.1:0", "--prometheus-compat-listen=", "--alerts",
-	}); err != nil {
+	}
+	if c.shares {
+		flags = append(flags, shareFlags...)
+	}
+	if err := set.Parse(flags); err != nil {
 		t.Fatal(err)
 	}
 	if cfg.Identity, err = authority.Issue(identity.Peer{Role: identity.Aggregator, Name: "aggregator-1"}); err != nil {
@@ -505,6 +520,9 @@ func answers(t *testing.T, selected selection, c *cluster) map[string]map[string
 		a.Fleet().Expected, a.Fleet().Joined = c, func() bool { return true }
 		a.Fleet().Fanout, a.Fleet().Snapshot = asking, newest
 		a.Fleet().Inventory = fleettest.NewInventory() // The real one is not run, so queries would wait for it.
+		// The history of targets is not run either.
+		a.Fleet().Targets = nil
+		a.Fleet().Router = nil
 		a.Fleet().Via = func(agents.ReadPlan) fleet.Agents { return c }
 		tried := map[string]bool{}
 		all[noCaller] = map[string]string{}

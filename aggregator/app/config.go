@@ -130,6 +130,9 @@ func (c *Config) Validate() error {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
 	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.Scrape.validate(), c.validateDashboard())
+	if _, err := c.shares(); err != nil {
+		errs = append(errs, err)
+	}
 	if !c.Standalone {
 		errs = append(errs, c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen))
 	}

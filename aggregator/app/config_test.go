@@ -28,6 +28,7 @@ func TestFlags(t *testing.T) {
 		"--debug-listen 0.0.0.0:9811":  "--debug-listen",
 		"--gossip-advertise 224.0.0.1": "--gossip-advertise",
 		"--tls-ca-file=":               "--tls-ca-file",
+		"--scrape-share aws_depth":     "--scrape-share `aws_depth`",
 		"stray":                        "stray",
 	} {
 		cfg, ran := &Config{}, false

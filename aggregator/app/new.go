@@ -126,7 +126,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		PodLocations: kube.PodLocations, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
 		Inventory: inv, Via: func(r agents.ReadPlan) fleet.Agents { return client.Via(r) },
 	}
-	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
+	shares, err := cfg.shares()
+	if err != nil {
+		return err
+	}
+	anyone := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces, Shares: shares}
+	callersOnly := query.Policy{Namespaces: cfg.Namespaces, Shares: shares}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)
 	board := dashboard.New(dashboard.Config{Resolution: cfg.Resolution, Window: cfg.DashboardWindow, Namespaces: cfg.Namespaces, NoDebug: cfg.Standalone}, newest, all.Reserve(), reg)
 	a.members, a.agents = members, client

@@ -29,6 +29,8 @@ type ScrapeConfig struct {
 	Interval time.Duration
 	// Annotations and ControlPlane turn on the targets that need no monitor.
 	Annotations, ControlPlane bool
+	// Shares has the text of each [query.Share]: a selector, optionally followed by "by LABEL".
+	Shares []string
 }
 
 func (c *ScrapeConfig) addFlags(fs *pflag.FlagSet) {
@@ -36,6 +38,7 @@ func (c *ScrapeConfig) addFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.Interval, "scrape-interval", 30*time.Second, "interval of the targets that set none")
 	fs.BoolVar(&c.Annotations, "scrape-annotations", true, "with --scrape, also scrape the pods and Services with the annotation prometheus.io/scrape")
 	fs.BoolVar(&c.ControlPlane, "scrape-control-plane", true, "with --scrape, also scrape the API server, CoreDNS and the other parts of the control plane that run as pods")
+	fs.StringArrayVar(&c.Shares, "scrape-share", nil, "with --scrape, a selector of scraped series that all namespaces may read, or with the suffix 'by LABEL' the namespace which that label names; it must select by metric name and by one namespace; may be repeated")
 }
 
 func (c *ScrapeConfig) validate() error {

@@ -23,37 +23,55 @@ import (
 // of each. A node receives all of its operations in one request. An operation with a join must be the only one.
 //
 // A series with a namespace is visible to a caller who may see the pods there, and any other to one who
-// may see nodes. Data outside the scope has no series, even if an operation names it.
+// may see nodes. Data outside the scope has no series, even if an operation names it, unless a [query.Share] has them.
 func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error) {
 	if len(mergers) == 0 {
 		return nil, nil
 	}
-	run := seriesRun{fleet: s.fleet}
-	var whole eval.Request
-	for _, m := range mergers {
-		o, err := s.scopeSeries(ctx, m.Operation(), len(mergers))
+	parts := make([][]*seriesOperation, len(mergers))
+	for i, m := range mergers {
+		var err error
+		parts[i], err = s.scopeWithShares(ctx, m.Operation(), len(mergers))
 		if err != nil {
 			return nil, err
 		}
-		o.merger = m
-		run.operations = append(run.operations, &o)
+		for _, o := range parts[i] {
+			o.merger = m
+		}
+	}
+	for operations := range slices.Chunk(slices.Concat(parts...), eval.MaxOperations) {
+		if err := s.fleet.runOperations(ctx, operations, timeout); err != nil {
+			return nil, err
+		}
+	}
+	outcomes := make([]eval.Outcome, len(mergers))
+	for i := range outcomes {
+		outcomes[i] = outcomeOf(parts[i])
+	}
+	return outcomes, nil
+}
+
+// runOperations runs some operations with one request to each node, and sets their outcomes.
+func (f *Fleet) runOperations(ctx context.Context, operations []*seriesOperation, timeout time.Duration) error {
+	run := seriesRun{fleet: f, operations: operations, checker: f.newChecker(ctx, operations)}
+	var whole eval.Request
+	for _, o := range operations {
 		whole.Operations = append(whole.Operations, o.sent)
 	}
-	run.checker = s.fleet.newChecker(ctx, run.operations)
 	if err := cmp.Or(whole.Validate(), run.encode()); err != nil {
-		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
+		return query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
 	}
-	if filter := whole.LogFilter(); filter != nil && !run.operations[0].grant.Empty() {
+	if filter := whole.LogFilter(); filter != nil && !operations[0].grant.Empty() {
 		var err error
-		run.logs, timeout, err = s.fleet.joinedLogs(ctx, *filter, timeout)
+		run.logs, timeout, err = f.joinedLogs(ctx, *filter, timeout)
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	return run.execute(ctx, timeout)
 }
 
-// A seriesRun is one call of [Scoped.Series].
+// A seriesRun is one call of [Fleet.runOperations].
 type seriesRun struct {
 	fleet      *Fleet
 	operations []*seriesOperation
@@ -73,6 +91,8 @@ type seriesOperation struct {
 	// Either merger or survey receives the records. The other is nil.
 	merger *eval.Merger
 	survey *routing.Survey
+	// isShared is set if the scope is that of a [query.Share], and not the caller's own.
+	isShared bool
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome
@@ -121,12 +141,12 @@ func (r *seriesRun) encode() (err error) {
 	return nil
 }
 
-func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) ([]eval.Outcome, error) {
+func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) error {
 	ctx, r.stop = context.WithCancel(ctx)
 	defer r.stop()
 	m, err := r.fleet.planMerging(ctx, r.toMerge(ctx), timeout)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	covered, err := r.fleet.runSeries(ctx, r, m)
 	for _, o := range r.operations {
@@ -135,9 +155,8 @@ func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) ([]eval.
 		}
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	outcomes := make([]eval.Outcome, len(covered))
 	for i, o := range r.operations {
 		if ctx.Err() == nil {
 			o.route.Learn(o.concerned)
@@ -150,9 +169,8 @@ func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) ([]eval.
 		}
 		slices.Sort(o.outcome.Skipped)
 		o.origins.report(&o.outcome)
-		outcomes[i] = o.outcome
 	}
-	return outcomes, nil
+	return nil
 }
 
 // toMerge returns the operations of the run's [merging].
@@ -215,7 +233,13 @@ func (r *seriesRun) add(operation int, from *nodeQuery, records [][]byte) error 
 		o.survey.Add(from.node, records)
 		return nil
 	}
-	err := o.merger.Add(o.filter.Apply(records)...)
+	records = o.filter.Apply(records)
+	var err error
+	if o.isShared { // Several shares may have series of one target.
+		err = o.merger.AddSome(from.node, records...)
+	} else {
+		err = o.merger.Add(records...)
+	}
 	if o.merger.Err() != nil {
 		r.stop()
 	}

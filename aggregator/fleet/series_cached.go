@@ -21,10 +21,28 @@ import (
 // The result is nil if the holes are outdated, as after lost samples were restored. The steps must then be computed again. That
 // is not noticed for lost scrapes.
 func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes coverage.Holes, timeout time.Duration) (*coverage.Coverage, error) {
-	op, err := s.scopeSeries(ctx, o, 1)
+	parts, err := s.scopeWithShares(ctx, o, 1)
 	if err != nil {
 		return nil, err
 	}
+	if len(parts) == 1 {
+		return s.cachedCoverageOf(ctx, parts[0], o, holes, timeout)
+	}
+	var all coverage.Union
+	for _, part := range parts {
+		covered, err := s.cachedCoverageOf(ctx, part, o, holes, timeout)
+		if err != nil || covered == nil {
+			return nil, err
+		}
+		all.Add(covered)
+	}
+	return new(all.Coverage()), nil
+}
+
+// cachedCoverageOf is like [Scoped.CachedCoverage], for one result of [Scoped.scopeWithShares].
+func (s *Scoped) cachedCoverageOf(
+	ctx context.Context, op *seriesOperation, o eval.Operation, holes coverage.Holes, timeout time.Duration,
+) (*coverage.Coverage, error) {
 	if op.grant.Empty() {
 		return new(coverage.Coverage), nil
 	}

@@ -35,6 +35,17 @@ func (o *origins) add(hashes []uint64) {
 	}
 }
 
+// merge adds the origins of another operation with the same merger.
+func (o *origins) merge(other *origins) {
+	o.tooMany = o.tooMany || other.tooMany
+	for hash, isShared := range other.isShared {
+		o.add([]uint64{hash})
+		if isShared {
+			o.add([]uint64{hash})
+		}
+	}
+}
+
 func (o *origins) report(to *eval.Outcome) {
 	to.Moved = o.tooMany || len(o.shared) > 0
 	if !o.tooMany && len(o.shared) <= eval.MaxMoved {

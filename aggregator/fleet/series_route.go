@@ -73,7 +73,7 @@ func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	if err := run.encode(); err != nil {
 		return err
 	}
-	if _, err := run.execute(ctx, roundTimeoutOf(ctx)); err != nil {
+	if err := run.execute(ctx, roundTimeoutOf(ctx)); err != nil {
 		return err
 	}
 	survey.AddUnknown(o.concerned)

@@ -53,15 +53,21 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 			o.Scope.Nodes = !nodes.Empty()
 		}
 	}
+	err := s.fleet.prepareSeries(ctx, &op, o, operations)
+	return op, err
+}
+
+// prepareSeries sets the route of op, and what it sends. o is its operation, and has its scope.
+func (f *Fleet) prepareSeries(ctx context.Context, op *seriesOperation, o eval.Operation, operations int) error {
 	if o.Scraped { // A trusted target may give its series any namespace and pod, so the pod index rules out no node.
 		op.namespace, op.pod, op.where, op.everywhere = "", "", nil, true
-		o.Checked = s.fleet.Targets != nil
+		o.Checked = f.Targets != nil
 	}
-	if s.fleet.Router != nil && o.Checked && !op.grant.Empty() {
+	if f.Router != nil && o.Checked && !op.grant.Empty() {
 		var err error
-		op.route, err = s.fleet.route(ctx, &o)
+		op.route, err = f.route(ctx, &o)
 		if err != nil {
-			return op, err
+			return err
 		}
 	}
 	if _, routing := op.grant.Routing("", op.where); routing.Constrains(model.NodeLabel) {
@@ -73,7 +79,7 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 	}
 	op.whole = o
 	op.sent, op.filter = o.Split(limit)
-	return op, nil
+	return nil
 }
 
 // noteLeftOut records what a grant lacks. The notes of a later grant include those of earlier ones.

@@ -31,6 +31,9 @@ func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverag
 	lacksData := len(c.Missing) > 0 || len(c.Lost) > 0
 	found := r.checker.Narrow(c, &o.whole, &from.replicas, from.replyTo(operation))
 	o.outcome.Coarse = o.outcome.Coarse || found.Coarse
+	if o.isShared {
+		hideTargets(c)
+	}
 	reply := from.delivered()
 	mayHaveSeries := reply == nil || (o.survey == nil && !reply.isUnmatched(operation))
 	mayLackSeries := lacksData || len(c.Uncollected) > 0

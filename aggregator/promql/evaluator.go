@@ -63,6 +63,9 @@ type Evaluator struct {
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
 func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
+	if shares := fleet.Policy().Shares; len(shares) > 0 && cfg.Scraped != nil {
+		cfg.Scraped = scrapedWithShares{cfg.Scraped, shares}
+	}
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(), allowances: newAllowances(),
 		parser: expression.NewCachingParser(), cache: cache.New(cfg.Memory.CacheBytes()),

@@ -27,7 +27,8 @@ func (s *Session) Metadata() map[string]catalog.Description {
 	return all
 }
 
-// MetadataWithScraped is like [Session.Metadata], but includes the metrics of the targets that the caller may see.
+// MetadataWithScraped is like [Session.Metadata], but includes the metrics of the targets that the caller may see,
+// and the metrics that are shared with it.
 func (s *Session) MetadataWithScraped(ctx context.Context) (map[string]catalog.Description, error) {
 	all := s.Metadata()
 	scraped := s.evaluator.cfg.Scraped
@@ -39,6 +40,9 @@ func (s *Session) MetadataWithScraped(ctx context.Context) (map[string]catalog.D
 		return nil, err
 	}
 	metrics := scraped.Metrics(visible)
+	if err := s.addSharedMetrics(ctx, metrics, visible); err != nil {
+		return nil, err
+	}
 	for _, m := range targets.ScrapeMetrics() {
 		metrics[m.Name] = m
 	}

@@ -26,6 +26,9 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 	if selected.Nodes {
 		subjects = append(subjects, query.Subject{})
 	}
+	if op.Scraped && len(q.Shares().Matching(op.Matchers)) > 0 { // Any namespace of the caller may add shared series.
+		subjects = append(subjects, query.Subject{Pods: true})
+	}
 	op.Start, op.End = 0, 0
 	op.Join = op.Join.Timeless()
 	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, op.Join != nil, subjects, at, p.memory)

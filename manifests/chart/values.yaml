@@ -170,6 +170,10 @@ scrape: &scrape
   # The disk space for scraped series on each node, per day of retention, in Mi or Gi. The chart adds it
   # to the default of sources.maxDisk, and twice that to the default of copies.maxDisk.
   diskPerDay: 256Mi
+  # Selectors of scraped series that all namespaces may read. With the suffix "by LABEL", only the namespace
+  # which that label names may read a series. Each must select by metric name and by the exporter's
+  # namespace; see docs/trust.md.
+  shared: []
 
 # The history of pods, workloads and events, for /api/v1/workload, /api/v1/event and kube_* series.
 states: &states

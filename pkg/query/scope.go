@@ -16,6 +16,8 @@ type Policy struct {
 	Anonymous bool
 	// Namespaces, if not empty, are the only namespaces whose pods are served (--namespaces).
 	Namespaces []string
+	// Shares add scraped series to the scope of each caller who may see a namespace (--scrape-share).
+	Shares Shares
 }
 
 // Scope returns the scope of the request that ctx belongs to.

@@ -24,6 +24,9 @@ const (
 // WhyHidden is the reason for an absent target that the caller may not see.
 const WhyHidden = "a target of another namespace, which may have series of yours, was not scraped"
 
+// WhyShared is the reason for an absent target that may have series of a share. The caller may not see that target.
+const WhyShared = "a target whose series are shared with you was not scraped"
+
 // absencesOf returns the absences of a miss, as far as the caller may see them.
 func (n *nodeCheck) absencesOf(m eval.Miss) (all []coverage.Absence) {
 	o := n.operation

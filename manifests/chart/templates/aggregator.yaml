@@ -134,6 +134,13 @@ spec:
         {{- if eq (toString $scrape.controlPlane) "false" }}
         - --scrape-control-plane=false
         {{- end }}
+        {{- range $scrape.shared }}
+        {{- /* The aggregator checks the rest. */}}
+        {{- if not (regexMatch `(?s)^\s*[\w:]*\s*\{(.*[,\s])?"?namespace"?\s*=[^~].*\}(\s*by\s+\w+)?\s*$` .) }}
+        {{- fail (printf `scrape.shared has %#q, but needs a selector with the exporter's namespace, such as {__name__=~"aws_.+", namespace="monitoring"}, optionally followed by "by LABEL"` .) }}
+        {{- end }}
+        - {{ print "--scrape-share=" . | quote }}
+        {{- end }}
         {{- /* With prometheusRules, the flag follows below. */}}
         {{- if and $alerts.trustedNamespaces (not $alerts.prometheusRules) }}
         - {{ join "," $alerts.trustedNamespaces | print "--alert-trusted-namespaces=" | quote }}

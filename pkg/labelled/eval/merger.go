@@ -21,7 +21,7 @@ const (
 	maxDecoders = 8
 )
 
-// A Merger combines the records of all nodes for one operation. Only [Merger.Add] and [Merger.Err] are safe for concurrent use.
+// A Merger combines the records of all nodes for one operation. Only [Merger.Add], [Merger.AddSome] and [Merger.Err] are safe for concurrent use.
 type Merger struct {
 	operation Operation
 	grouping  grouping
@@ -36,8 +36,10 @@ type Merger struct {
 	series []labelled.Series
 	// senders has, for each scraped series that is not joined yet, the call of Add that has brought it.
 	senders []int64
-	groups  map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
-	top     *ranking
+	// firstCalls has the first call of [Merger.AddSome] for each node. The later calls count as that one.
+	firstCalls map[string]int64
+	groups     map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
+	top        *ranking
 	// pruneAt is the number of groups at which outranked ones are dropped next.
 	pruneAt int
 
@@ -87,14 +89,31 @@ func (m *Merger) Err() error {
 
 // Add validates and adds all records of one node. It does not retain their bytes. The operation must be
 // valid. After an error, the merger has the records before the one that failed.
-func (m *Merger) Add(records ...[]byte) (err error) {
+func (m *Merger) Add(records ...[]byte) error { return m.addAs(m.calls.Add(1), records) }
+
+// AddSome is like [Merger.Add], for a node whose records arrive in several calls.
+func (m *Merger) AddSome(node string, records ...[]byte) error {
+	m.mu.Lock()
+	if m.firstCalls == nil {
+		m.firstCalls = map[string]int64{}
+	}
+	if m.firstCalls[node] == 0 {
+		m.firstCalls[node] = m.calls.Add(1)
+	}
+	call := m.firstCalls[node]
+	m.mu.Unlock()
+	return m.addAs(call, records)
+}
+
+// addAs adds records as part of one call of [Merger.Add].
+func (m *Merger) addAs(call int64, records [][]byte) (err error) {
 	add := m.addSeries
 	if m.operation.Kind == Aggregate {
 		add = m.addPart
 	}
 	buffer := <-m.decoders
 	defer func() { m.decoders <- buffer }()
-	buffer.call = m.calls.Add(1)
+	buffer.call = call
 	for _, record := range records {
 		err = add(buffer, record)
 		if err != nil {

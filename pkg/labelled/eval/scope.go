@@ -173,6 +173,18 @@ func (o *Operation) conditionBytes(names ...string) (n int) {
 	return n
 }
 
+// HasWholeLabels reports whether each record of the operation has all labels of a series.
+func (o *Operation) HasWholeLabels() bool {
+	isEachSeries := o.Kind == Aggregate && o.Operator == ""
+	return o.Kind == Select || o.Kind == List || isEachSeries
+}
+
+// With returns a filter that also applies some matchers. The records must have their labels.
+func (f Filter) With(matchers model.Matchers) Filter {
+	f.matchers = f.matchers.With(matchers...)
+	return f
+}
+
 // Apply removes the records that the operation may not or does not select. It keeps those without readable
 // labels, which [Merger.Add] rejects.
 func (f Filter) Apply(records [][]byte) [][]byte {

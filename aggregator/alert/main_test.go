@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -61,6 +62,8 @@ func (evaluatorFunc) Mismatch(context.Context, model.Matchers, string, time.Time
 func (evaluatorFunc) Recordings() *recording.Set { return nil }
 
 func (evaluatorFunc) Scraped() promql.Scraped { return nil }
+
+func (evaluatorFunc) Shares() query.Shares { return nil }
 
 func (evaluatorFunc) Retention() time.Duration { return 24 * time.Hour }
 

@@ -9,9 +9,11 @@ import (
 	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // maxProbes limits the probes of a rule, and those that run for a namespace in one evaluation.
@@ -72,6 +74,15 @@ func probesOf(namespace string, selectors []model.Matchers) (all []probe) {
 // expression returns a query with one series for each of some namespaces that has the probe's series.
 func (p probe) expression(window time.Duration, namespaces *labels.Matcher) string {
 	return fmt.Sprintf("group by (namespace) (last_over_time({%s,%s}[%v]))", p.matchers, namespaces, prommodel.Duration(window))
+}
+
+// isShared reports whether a share may give the probe's namespace such series.
+func (p probe) isShared(shares query.Shares) bool {
+	if len(shares) == 0 {
+		return false
+	}
+	ms, err := expression.NewParser().ParseMetricSelector("{" + p.matchers + "}")
+	return err == nil && len(shares.ReadableIn(p.namespace, ms)) > 0
 }
 
 // own selects the probe's namespace.

@@ -22,12 +22,12 @@ const (
 	// maxSearchPause limits the time between two searches of the history, whose absences expire with the retention.
 	maxSearchPause = 3 * time.Hour
 
-	trustRemedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
+	trustRemedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces, unless scrape.shared lists them"
 )
 
 // A finding is what the queries of a probe have shown so far.
 type finding struct {
-	// own and foreign are set once the namespace, or a shared one, has had such series.
+	// own and foreign are set once the namespace, or one of the platform, has had such series. own is also set if a share may have them.
 	own, foreign bool
 	// ofTeam is set while another team has them. The next look at other teams is not before nextLook. Each look that
 	// fails or finds series doubles lookPause.
@@ -48,13 +48,13 @@ type finding struct {
 // A prober runs the probes of rules, until their namespace has had the series. It is not safe for concurrent use.
 type prober struct {
 	evaluator Evaluator
-	// shared lists the namespaces whose targets serve the whole cluster.
-	shared   []string
+	// platform lists the namespaces whose targets serve the whole cluster.
+	platform []string
 	findings map[probe]*finding
 }
 
 func newProber(evaluator Evaluator, trusted []string) *prober {
-	return &prober{evaluator: evaluator, shared: slices.Concat(trusted, []string{"kube-system"}), findings: map[probe]*finding{}}
+	return &prober{evaluator: evaluator, platform: slices.Concat(trusted, []string{"kube-system"}), findings: map[probe]*finding{}}
 }
 
 // hidden returns those of some probes whose series only other namespaces have.
@@ -70,7 +70,7 @@ func (p *prober) hidden(probes []probe) (found []probe) {
 }
 
 // mayAppear reports whether the probes' own namespace may still get the series that are hidden from it. Teams run the same
-// applications, so that is ruled out only for the series of a shared namespace.
+// applications, so that is ruled out only for the series of the platform.
 func (p *prober) mayAppear(probes []probe) bool {
 	return !slices.ContainsFunc(p.hidden(probes), func(one probe) bool { return p.findings[one].foreign })
 }
@@ -132,14 +132,14 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 	p.searchHistory(ctx, open, at)
 }
 
-// lookNearby looks for recent series in the probes' own namespaces and in the shared ones.
+// lookNearby looks for recent series in the probes' own namespaces and in the platform's.
 func (p *prober) lookNearby(ctx context.Context, probes []probe, at time.Time) {
 	text := func(one probe) string {
 		window := probeWindow
 		if last := p.findings[one].answered; !last.IsZero() { // A group may have a longer interval.
 			window = max(window, at.Sub(last))
 		}
-		return one.expression(window, model.OneOf(model.NamespaceLabel, slices.Concat(p.shared, []string{one.namespace})))
+		return one.expression(window, model.OneOf(model.NamespaceLabel, slices.Concat(p.platform, []string{one.namespace})))
 	}
 	for one, seen := range p.query(ctx, probes, at, text) {
 		f := p.findings[one]
@@ -208,7 +208,7 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 	for _, j := range jobs {
 		for _, one := range j.needs.probes {
 			if p.findings[one] == nil {
-				p.findings[one] = &finding{foreign: one.exported}
+				p.findings[one] = &finding{own: one.isShared(p.evaluator.Shares()), foreign: one.exported}
 			}
 			if j.needs.callsAbsent && j.rule.Alert != "" {
 				p.findings[one].ofAbsence = true

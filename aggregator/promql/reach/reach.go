@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // A Lack names series that a query needs and cannot get, with the reason and any remedy.
@@ -25,6 +26,8 @@ type Scope struct {
 	Served []string
 	// Scrapes is set if targets are scraped. Their series may have any labels.
 	Scrapes bool
+	// Shares have the scraped series that Namespace may see besides its own.
+	Shares query.Shares
 	// Machines may be nil.
 	Machines catalog.Machines
 	// Recordings holds the users' recording rules. It may be nil.

@@ -96,8 +96,11 @@ func (c *checker) scraped(v *parser.VectorSelector) outcome {
 		whyUnsupplied = c.scope.Unsupplied(ms)
 	}
 	switch {
+	case namespace != "" && len(c.scope.Shares.ReadableIn(namespace, ms)) > 0:
 	case namespace != "" && ofOthers:
-		c.add(c.untrustedLack(v))
+		lack := c.untrustedLack(v)
+		lack.Why += ", or list these series in scrape.shared"
+		c.add(lack)
 		return empty
 	case whyUnsupplied != "":
 		c.add(Lack{describe(v), whyUnsupplied})
@@ -118,7 +121,8 @@ const ExportedNamespace = "exported_namespace"
 func TargetLabels() []string { return []string{targets.JobLabel, "service", ExportedNamespace} }
 
 const whyHidden = "the rules of the namespace %[1]s see only its own series, and it has no such series; " +
-	"move the rule to one of alerts.trustedNamespaces, or select namespace=%[1]q, which a trusted exporter's series have with honorLabels"
+	"list them in scrape.shared, move the rule to one of alerts.trustedNamespaces, " +
+	"or select namespace=%[1]q, which a trusted exporter's series have with honorLabels"
 
 // IsHidden reports whether a lack of a namespace's rule is due to [Scope.Hidden].
 func IsHidden(l Lack, namespace string) bool { return l.Why == fmt.Sprintf(whyHidden, namespace) }

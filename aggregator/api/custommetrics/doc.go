@@ -5,6 +5,7 @@
 //
 //	request.go    find its objects, and turn its selector into matchers
 //	names.go      find the series that its metric may stand for
+//	shares.go     add the series that other namespaces share
 //	read.go       sum them for each object, with PromQL
 //	gaps.go       find the sums that may be too low or outdated
 //	workloads.go  find the targets that supply the series

@@ -37,6 +37,8 @@ func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
 	for _, a := range c.Uncollected {
 		switch {
 		case a.Slight && (!needsAll || a.Target.Pod == ""):
+		case a.Why == missed.WhyShared: // A recording rule may use a shared series for any pod.
+			all = append(all, gap{why: "samples are missing: " + a.Reason()})
 		case a.Target.Pod != "" && a.Target.Namespace == r.namespace:
 			all = append(all, gap{pod: a.Target.Pod, why: fmt.Sprintf("scrapes of the pod %s are missing: %s", a.Target.Pod, a.Reason())})
 		default:

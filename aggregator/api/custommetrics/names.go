@@ -18,6 +18,9 @@ import (
 type candidate struct {
 	metric string
 	isRate bool
+	// isShared is set if the series are those of a [query.Share]. exporterNamespace is then their label namespace.
+	isShared          bool
+	exporterNamespace string
 }
 
 const containerPrefix = "container_"
@@ -34,14 +37,14 @@ func candidatesOf(name string) []candidate {
 	if stem, ok := strings.CutSuffix(name, "_per_second"); ok {
 		all = append(all, countersOf(stem)...)
 		if hasAnySuffix(stem, "_total", "_count", "_sum") {
-			all = append(all, candidate{stem, true})
+			all = append(all, candidate{metric: stem, isRate: true})
 		}
 	}
 	return all
 }
 
 func countersOf(stem string) []candidate {
-	return []candidate{{stem + "_seconds_total", true}, {stem + "_total", true}}
+	return []candidate{{metric: stem + "_seconds_total", isRate: true}, {metric: stem + "_total", isRate: true}}
 }
 
 // nameOf returns the name of a metric in the API.

@@ -45,7 +45,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 	if !areKnown { // The catalog lags behind the targets, and may be full.
 		candidates = candidatesOf(r.metric.Name)
 	}
-	for _, m := range candidates {
+	for _, m := range r.withShared(candidates) {
 		found, err := r.sum(ctx, m)
 		if err != nil {
 			return nil, err
@@ -66,7 +66,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 
 // matchersFor returns the matchers of all series that are summed.
 func (r *request) matchersFor(m candidate) model.Matchers {
-	return slices.Concat(m.matchers(), r.objects, r.series)
+	return slices.Concat(m.matchers(), r.objectMatchers(m), r.series)
 }
 
 func (r *request) sum(ctx context.Context, m candidate) (*reading, error) {
@@ -81,7 +81,7 @@ func (r *request) sum(ctx context.Context, m candidate) (*reading, error) {
 	defer result.Close()
 	found := &reading{candidate: m, sums: map[string]float64{}, gaps: r.gapsIn(result, m)}
 	for _, sample := range result.Value.(engine.Vector) {
-		found.sums[sample.Metric.Get(r.label)] = sample.F
+		found.sums[r.objectOf(m, sample.Metric)] = sample.F
 	}
 	return found, nil
 }

@@ -36,17 +36,32 @@ func (r *request) findWorkloads(ctx context.Context, found *reading) error {
 	inputs = slices.DeleteFunc(inputs, func(ms model.Matchers) bool { return !catalog.MayBeScraped(ms) })
 	found.workloads = workloadSet{}
 	for _, ms := range inputs {
-		more, err := r.Router.Workloads(ctx, r.namespace, ms)
-		if err != nil {
+		if err := r.addWorkloads(ctx, found.workloads, ms); err != nil {
 			return err
 		}
-		maps.Copy(found.workloads, more)
 	}
 	if own := r.ownWorkloads(found.workloads); len(own) > 0 {
 		found.workloads = own
 		found.hasOwnWorkloads = true
 	}
 	found.isLocal = r.selected != nil && (found.hasOwnWorkloads || len(inputs) == 0)
+	return nil
+}
+
+// addWorkloads adds the workloads that may supply the series of a selector, including shared series.
+func (r *request) addWorkloads(ctx context.Context, all workloadSet, ms model.Matchers) error {
+	own, err := r.Router.Workloads(ctx, r.namespace, ms)
+	if err != nil {
+		return err
+	}
+	maps.Copy(all, own)
+	for _, share := range r.Evaluator.Shares().ReadableIn(r.namespace, ms) {
+		shared, err := r.Router.Workloads(ctx, share.Namespace, ms.With(share.Matchers...))
+		if err != nil {
+			return err
+		}
+		maps.Copy(all, shared)
+	}
 	return nil
 }
 

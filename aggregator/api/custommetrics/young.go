@@ -38,7 +38,7 @@ func (r *request) correctYoung(ctx context.Context, found *reading, young []targ
 	defer result.Close()
 	found.gaps = append(found.gaps, r.gapsIn(result, found.candidate)...)
 	for _, sample := range result.Value.(engine.Vector) {
-		name := sample.Metric.Get(r.label)
+		name := r.objectOf(found.candidate, sample.Metric)
 		if !found.isLocal || slices.ContainsFunc(young, func(t target) bool { return t.pod == name }) {
 			found.sums[name] = max(found.sums[name], sample.F)
 		}

@@ -1,0 +1,182 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	prommodel "github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// ingress is the response of an ingress controller, which reports on two teams.
+func ingress(age time.Duration) string {
+	const text = `# HELP ingress_requests_total Requests of an Ingress.
+# TYPE ingress_requests_total counter
+ingress_requests_total{namespace="shop", ingress="web"} %v
+ingress_requests_total{namespace="bank", ingress="web"} %v
+# HELP ingress_vaults Only the bank has these.
+ingress_vaults{namespace="bank"} 1
+# HELP controller_keys No team has these.
+controller_keys 1
+`
+	return fmt.Sprintf(text, 2*age.Seconds(), 30*age.Seconds())
+}
+
+// withShares is like [withScraping]. The untrusted namespace platform shares the series of two ingress controllers, and of
+// an exporter on node-3. Two shares have the queue orders. The bank imitates the shared series.
+func withShares(t *testing.T, test func(c *churn, exporter *application), prepare ...func(*churn)) {
+	t.Helper()
+	shares := func(c *churn) {
+		c.flags = append(c.flags,
+			`--scrape-share={__name__=~"ingress_.+", namespace="platform"} by exported_namespace`,
+			`--scrape-share={__name__=~"aws_.+", namespace="platform", queue!="salaries"}`,
+			`--scrape-share=aws_depth{namespace="platform", queue="orders"}`,
+		)
+		for _, namespace := range []string{"platform", "bank"} {
+			c.monitor(namespace, "all", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true}]}`)
+		}
+	}
+	withScraping(t, func(c *churn) {
+		c.deployWorker("node-1", "platform", "controller-0").serves(ingress)
+		c.deployWorker("node-2", "platform", "controller-1").serves(ingress)
+		exporter := c.deployWorker("node-3", "platform", "cloudwatch-0")
+		exporter.serves(fixed(`aws_depth{queue="orders"} 5` + "\n" + `aws_depth{queue="mail"} 2` + "\n" + `aws_depth{queue="salaries"} 100` + "\n"))
+		c.deploy("node-1", "shop", "web-0").serves(fixed("aws_limit 3\n"))
+		c.deploy("node-2", "bank", "web-0").serves(fixed(`aws_depth{namespace="platform", queue="orders"} 1000` + "\n"))
+		test(c, exporter)
+	}, append(prepare, shares)...)
+}
+
+// getAs returns the response to a caller who may see one namespace.
+func (c *churn) getAs(namespace, path string, parameters url.Values) string {
+	w := httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(query.Within(c.t.Context(), namespace), http.MethodGet, path+"?"+parameters.Encode(), nil)
+	c.all[0].ServeHTTP(w, r)
+	return w.Body.String()
+}
+
+func TestTeamsReadSharedSeries(t *testing.T) {
+	t.Parallel()
+	for name, lacks := range map[string]roster.Capabilities{"current agents": 0, "an earlier agent": roster.CanComputeQuantiles} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withShares(t, func(c *churn, _ *application) {
+				c.nodes["node-3"].lacks = lacks
+				c.nodes["node-3"].restart(true)
+				testSharedQueries(c)
+			})
+		})
+	}
+}
+
+func testSharedQueries(c *churn) {
+	c.advance(1500)
+	for selector, readable := range map[string]string{
+		`ingress_requests_total`:          `ingress_requests_total{exported_namespace="shop"}`,
+		`aws_depth`:                       `aws_depth{namespace="platform", queue!="salaries"}`,
+		`aws_depth{namespace="platform"}`: `aws_depth{namespace="platform", queue!="salaries"}`,
+		`{__name__=~"aws_.+"}`:            `{__name__=~"aws_.+", namespace!="bank", queue!="salaries"}`,
+	} {
+		for _, form := range []string{"%s", "%s > 1", "count(%s)", "avg by (namespace) (%s)", "sum(last_over_time(%s[5m]))", "count(topk(9, %s))"} {
+			got, warnings := c.queryAs("shop", fmt.Sprintf(form, selector), 1400)
+			want, _ := c.queryAs("", fmt.Sprintf(form, readable), 1400)
+			slices.SortFunc(got, bySeries)
+			slices.SortFunc(want, bySeries)
+			if len(want) == 0 || !got.Equal(want) || warnings != "" {
+				c.t.Errorf("%s of %s is %v with %q, want %v", form, selector, got, warnings, want)
+			}
+		}
+	}
+
+	// The second query of each team reads the cache.
+	graph := url.Values{"query": {`round(sum(rate(ingress_requests_total{namespace="platform"}[2m])))`}, "start": {c.at(300)}, "end": {c.at(420)}, "step": {"60"}}
+	for range 2 {
+		for team, rate := range map[string]string{"shop": `"4"]`, "bank": `"60"]`} {
+			if got := c.getAs(team, "/api/v1/query_range", graph); strings.Count(got, rate) != 3 {
+				c.t.Errorf("%s gets %s, want three times %s", team, got, rate)
+			}
+		}
+	}
+
+	metadata := c.getAs("shop", "/api/v1/metadata", nil)
+	for text, want := range map[string]bool{"Requests of an Ingress": true, "ingress_vaults": false, "controller_keys": false} {
+		if strings.Contains(metadata, text) != want {
+			c.t.Errorf("the metadata has %q: got %t, want %t", text, !want, want)
+		}
+	}
+	for _, path := range []string{"/api/v1/targets", "/api/v1/scrape_pools"} {
+		if got := c.getAs("shop", path, nil); strings.Contains(got, "platform") {
+			c.t.Errorf("%s reveals the exporters: %s", path, got)
+		}
+	}
+}
+
+func bySeries(a, b *prommodel.Sample) int {
+	return strings.Compare(a.Metric.String(), b.Metric.String())
+}
+
+func TestTeamsUseSharedSeries(t *testing.T) {
+	t.Parallel()
+	rules := func(c *churn) {
+		c.addRules("shop", ruleGroup{Name: "shared", Rules: []ruleSpec{
+			{Record: "ingress:rate", Expr: "round(sum by (ingress) (rate(ingress_requests_total[2m])))"},
+			{Alert: "Busy", Expr: `ingress:rate == 4`},
+			{Alert: "Quiet", Expr: `ingress_requests_total{exported_namespace="shop", ingress="new"} > 0`},
+			{Alert: "Deep", Expr: `aws_depth{namespace="platform"} > 4`},
+			{Alert: "Gone", Expr: `absent(aws_depth)`},
+			{Alert: "OfBank", Expr: `ingress_requests_total{exported_namespace="bank"} > 0`},
+			{Alert: "Keys", Expr: `controller_keys{namespace="platform"} > 0`},
+		}})
+	}
+	withShares(t, func(c *churn, exporter *application) {
+		c.advance(400)
+		c.wantRules(map[string]string{
+			"Busy": "ok firing", "Quiet": "ok inactive", "Deep": "ok firing", "Gone": "ok inactive",
+			"OfBank": "err inactive: scrape.shared", "Keys": "err inactive: scrape.shared",
+		})
+		for _, reader := range []string{"", "shop"} {
+			if got, _ := c.queryAs(reader, `ingress:rate{namespace="shop"} == 4`, c.second()); len(got) != 1 {
+				t.Errorf("%q gets the recorded series %v, want one", reader, got)
+			}
+			if got, _ := c.queryAs(reader, `ALERTS{alertname="Deep", namespace="shop", queue="orders"}`, c.second()); len(got) != 1 {
+				t.Errorf("%q gets the alerts %v, want one", reader, got)
+			}
+		}
+		c.wantCustom("shop/namespaces/shop/aws_depth", "Namespace 7")
+		c.wantCustom("shop/namespaces/shop/aws_depth queue=salaries", "error: .*")
+		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests", "Ingress 4")
+		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests exported_namespace=bank", "error: .*")
+		c.wantCustom("shop/namespaces/shop/controller_keys", "error: no target .*")
+
+		exporter.serves(brokenPage)
+		c.wait(time.Minute)
+		c.wantCustom("shop/namespaces/shop/aws_depth", "error: .* a target that reports on this namespace is down")
+	}, rules)
+}
+
+func TestMissingSharedTarget(t *testing.T) {
+	t.Parallel()
+	withShares(t, func(c *churn, _ *application) {
+		c.advance(400)
+		c.powerOff("node-1")
+		c.wait(25 * time.Minute)
+		const text = `sum(rate(ingress_requests_total{namespace="platform"}[2m]))`
+		if _, warnings := c.queryAs("", text, 500); !strings.Contains(warnings, "controller-0") {
+			t.Errorf("an administrator gets the warnings %q, want the target", warnings)
+		}
+		graph := url.Values{"query": {text}, "start": {c.at(300)}, "end": {c.at(600)}, "step": {"60"}}
+		for range 2 { // The second query may read the cache.
+			if got := c.getAs("shop", "/api/v1/query_range", graph); !strings.Contains(got, "was not scraped") || strings.Contains(got, "controller") {
+				t.Errorf("a team gets %s, want a warning without the target", got)
+			}
+		}
+	})
+}

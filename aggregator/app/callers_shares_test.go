@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // shareFlags are the flags of a cluster that shares series.
@@ -73,7 +74,7 @@ func sharedRequests(begin int64, metric string) (revealing, others []string) {
 		others = append(others, "/api/v1/labels"+match, "/api/v1/label/__name__/values"+match, "/api/v1/label/namespace/values"+match)
 		return []string{"/api/v1/series" + match, "/api/v1/label/item/values" + match, "/federate" + match}
 	}
-	rules := fmt.Sprintf(`{groups: [{name: g, rules: [{record: "item:sum", expr: "sum by (item) (%s)"}, {alert: A, expr: "item:sum"}]}]}`, metric)
+	rules := fmt.Sprintf(`{groups: [{name: g, rules: [{alert: A, expr: "sum by (item) (%s)"}]}]}`, metric)
 	revealing = slices.Concat(
 		queries(`%s`), queries(`sum by (item) (%s)`), queries(`topk(1, max_over_time(%s[5m]))`), queries(`%s{namespace=~"platform|"} > 0`),
 		listings(`%s`), listings(`{__name__=~"%.4s.+"}`),
@@ -86,9 +87,18 @@ func sharedRequests(begin int64, metric string) (revealing, others []string) {
 	return revealing, append(others, hidden...)
 }
 
-// A tenant gets the shared series on each route. No response depends on the series that a share excludes.
 func TestCallersSeeOnlySharedSeries(t *testing.T) {
-	items := map[string]string{"aws_depth": "public-queue", "ingress_requests": "cart-host", "probe_success": "public-site"}
+	testCallersSeeOnlySharedSeries(t, map[string]string{"ingress_requests": "cart-host"})
+}
+
+func TestCallersSeeOnlySharedSeries_Slow(t *testing.T) {
+	testenv.Slow(t, "sends thousands of requests")
+	testCallersSeeOnlySharedSeries(t, map[string]string{"aws_depth": "public-queue", "probe_success": "public-site"})
+}
+
+// A tenant gets the shared series on each route. No response depends on the series that a share excludes. items has the label item
+// of the series that shop may read, by metric.
+func testCallersSeeOnlySharedSeries(t *testing.T, items map[string]string) {
 	answersOf := func(c *cluster) map[string]map[string]string {
 		return answers(t, func(all []string, routeOf func(string) string) []string {
 			all = append(firstOfEachRoute(all, routeOf), "/api/v1/labels", "/api/v1/label/__name__/values", "/api/v1/label/item/values", "/federate")

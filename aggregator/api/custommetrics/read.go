@@ -39,6 +39,7 @@ type reading struct {
 }
 
 // read returns the reading of the first candidate that the objects have or lack, or else the reading of the first candidate.
+// A shared candidate replaces that one if only it has targets, whose failure may explain the lack of series.
 func (r *request) read(ctx context.Context) (first *reading, _ error) {
 	candidates := r.candidates()
 	areKnown := len(candidates) > 0
@@ -60,6 +61,10 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 			return found, r.checkWorkloads(ctx, found)
 		}
 		first = cmp.Or(first, found)
+		onlySharedHasTargets := m.isShared && len(found.workloads) > 0 && len(first.workloads) == 0
+		if onlySharedHasTargets {
+			first = found
+		}
 	}
 	return first, r.checkWorkloads(ctx, first)
 }

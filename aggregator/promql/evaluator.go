@@ -63,8 +63,8 @@ type Evaluator struct {
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
 func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
-	if shares := fleet.Policy().Shares; len(shares) > 0 && cfg.Scraped != nil {
-		cfg.Scraped = scrapedWithShares{cfg.Scraped, shares}
+	if cfg.Scraped != nil && len(fleet.Policy().Shares) > 0 {
+		cfg.Scraped = scrapedWithShares{cfg.Scraped, fleet.Policy().Shares}
 	}
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(), allowances: newAllowances(),

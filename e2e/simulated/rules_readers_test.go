@@ -151,8 +151,21 @@ func (c *churn) addMixedRules(p *promtoolTest, teams []string) []mixedSeries {
 	return all[1:]
 }
 
-// Two teams and a trusted namespace have random rules that use each other's series. Each reader gets its part of what
-// Prometheus records.
+// editMixedRules replaces all rules by others of the same names, while the aggregators run.
+func (c *churn) editMixedRules(p *promtoolTest, teams []string) []mixedSeries {
+	flags := c.flags
+	c.ruleObjects = nil
+	p.groups = nil
+	all := c.addMixedRules(p, teams)
+	c.flags = flags
+	for _, a := range c.all {
+		a.rules.ReplaceObjects(c.ruleObjects)
+	}
+	return all
+}
+
+// Two teams and a trusted namespace have random rules that use each other's series, and edit them. Each reader gets its part of
+// what Prometheus records.
 func TestMixedRulesEqualToPrometheus_Slow(t *testing.T) {
 	promtool := promtoolOf(t)
 	t.Parallel()
@@ -171,6 +184,11 @@ func TestMixedRulesEqualToPrometheus_Slow(t *testing.T) {
 			for i := range 4 {
 				c.deploy(fmt.Sprint("node-", 1+i%3), teams[i%2], fmt.Sprint("web-", i/2)).serves(c.orders(int64(100*i), int64(i)))
 			}
+			c.advance(660)
+			for _, s := range all { // This fills the caches.
+				c.queryAs(teams[c.random.IntN(len(teams))], "sum_over_time("+s.name+"[3m])", 450+c.random.Int64N(200))
+			}
+			all = c.editMixedRules(p, teams)
 			c.advance(700)
 			samples, _ := dataOf[struct{ Result prommodel.Matrix }](c.all[0], instantPath, url.Values{"query": {"queue[1h]"}})
 			p.setInput(samples.Result, c.epoch)

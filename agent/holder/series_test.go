@@ -89,7 +89,7 @@ func TestBudgetsFitTheVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := regexp.MustCompile(`sizeLimit: (\d+)Mi`).FindAllSubmatch(manifest, -1)
+	limits := regexp.MustCompile(`name: data\s+emptyDir:\s+sizeLimit: (\d+)Mi`).FindAllSubmatch(manifest, -1)
 	if len(limits) != 1 {
 		t.Fatalf("the manifest has %d limits", len(limits))
 	}

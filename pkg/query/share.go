@@ -65,9 +65,10 @@ func (all Shares) ReadableIn(namespace string, selector model.Matchers) Shares {
 func contradicts(ms model.Matchers) bool {
 	return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
 		var values []string
-		if m.Type == labels.MatchEqual {
+		switch m.Type {
+		case labels.MatchEqual:
 			values = []string{m.Value}
-		} else if m.Type == labels.MatchRegexp {
+		case labels.MatchRegexp:
 			values = m.SetMatches()
 		}
 		isPossible := func(value string) bool { return ms.Match(m.Name, value) }

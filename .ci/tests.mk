@@ -77,7 +77,7 @@ test-simulated: ### run the other short tests of e2e/simulated
 PRODUCT    := ./agent ./aggregator ./pkg
 CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
 # These tests of such packages mostly compute, and would double the time.
-COMPUTING  := TestBackfillRate TestCallersSeeTheirOwn TestCopiesConform TestCrashesInAHandOver_Slow \
+COMPUTING  := TestBackfillRate TestCallersSeeOnlySharedSeries TestCallersSeeTheirOwn TestCopiesConform TestCrashesInAHandOver_Slow \
 	TestDigestAfterAnOutage_Slow TestEncodingIsKubernetes TestEncodingIsKubernetes_Slow \
 	TestEveryMetricInEveryForm TestFormatsGiveTheSameResults TestFullMailboxDelaysNoOtherRecipient_Slow \
 	TestHostileBodies TestMaxDisk TestMetamorphic TestMetamorphic_Slow \

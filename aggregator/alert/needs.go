@@ -50,8 +50,8 @@ type needs struct {
 	absence bool
 	// callsAbsent is set if that is the rule's purpose.
 	callsAbsent bool
-	// callsHistogram is as in [promql.CallsHistogramFunction].
-	callsHistogram bool
+	// histograms is the result of [histogramsOf].
+	histograms map[string]bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
 	shortfall bool
 	// lowRate is set if the rule matches a rate or increase that is too low, as missed scrapes make it.
@@ -95,6 +95,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 		n.back = g.Offset + in.Back
 		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)
 	}
+	n.histograms = histogramsOf(in.Exprs)
 	n.scraped = in.Foreign
 	n.rewritesLabels = in.Foreign
 	isTotal := func(used recording.Input) bool { return hasTotal(used.Expr, false) }
@@ -103,7 +104,6 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	recordsRate := slices.ContainsFunc(in.Exprs[1:], isRate)
 	for _, input := range in.Exprs {
 		n.lowRate = n.lowRate || matchesLowRate(input.Expr, recordsRate)
-		n.callsHistogram = n.callsHistogram || promql.CallsHistogramFunction(input.Expr)
 		n.inspect(input.Expr, recordsTotal)
 		if input.ReadsOwnMetrics {
 			n.ofOwnMetrics = append(n.ofOwnMetrics, input.Text)

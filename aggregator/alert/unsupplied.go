@@ -3,8 +3,11 @@ package alert
 import (
 	"slices"
 
+	"github.com/prometheus/prometheus/promql/parser"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -68,12 +71,31 @@ func (n *needs) whyNotExported(scraped promql.Scraped, ms model.Matchers) string
 	return whyNoExporter
 }
 
-// needsNative reports whether a selector of the rule needs a native histogram.
+// needsNative reports whether a selector of the rule needs a native histogram. The buckets of another tenant do not count,
+// because it could then stop the rule.
 func (n *needs) needsNative(scraped promql.Scraped, ms model.Matchers, namespace string) bool {
-	if !n.callsHistogram {
+	name := ms.Required(model.NameLabel)
+	if !n.histograms[name] || !promql.NeedsNative(name, n.stored) {
 		return false
 	}
-	name := ms.Required(model.NameLabel)
 	scope := n.scopeOf(name, namespace)
-	return promql.NeedsNative(name, n.stored, func(metric string) bool { return scraped.Has(scope, metric) })
+	isReliable := func(owner string, trusted bool) bool { return trusted || owner == scope }
+	return scraped.HasFrom(name+"_bucket", isReliable) && !scraped.Has(scope, name)
+}
+
+// histogramsOf returns the metrics that functions such as histogram_quantile read, also through recording rules.
+func histogramsOf(inputs []recording.Input) map[string]bool {
+	names := map[string]bool{}
+	for _, input := range inputs {
+		for _, ms := range promql.HistogramSelectors(input.Expr) {
+			names[ms.Required(model.NameLabel)] = true
+		}
+		if input.Rule == nil || !names[input.Rule.Name] {
+			continue
+		}
+		for _, ms := range parser.ExtractSelectors(input.Expr) {
+			names[model.Matchers(ms).Required(model.NameLabel)] = true
+		}
+	}
+	return names
 }

@@ -62,6 +62,8 @@ type Scraped interface {
 	catalog.Machines
 	// Has reports whether a target has had a metric that may belong to a namespace, or to any if that is empty.
 	Has(namespace, metric string) bool
+	// HasFrom reports whether an accepted target has had a metric. A trusted target may have series of any namespace.
+	HasFrom(metric string, accepts func(namespace string, trusted bool) bool) bool
 	// HasJob reports whether a target has had [targets.NodeExporter], or one of [targets.BuiltinJobs].
 	HasJob(job string) bool
 	// Metrics returns the metrics of some namespaces by name. The caller owns the map.

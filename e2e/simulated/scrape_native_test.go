@@ -19,24 +19,41 @@ func TestQueriesOfNativeHistogramsReportThem(t *testing.T) {
 		c.addRules("shop", ruleGroup{Name: "shop", Rules: []ruleSpec{
 			{Alert: "Native", Expr: native + " > 0"},
 			{Alert: "Either", Expr: "(" + native + " or " + classic + ") > 0"},
+			{Record: "job:latency:sum", Expr: `sum(latency_seconds)`},
+			{Alert: "Recorded", Expr: `histogram_quantile(0.5, job:latency:sum) > 0`},
+		}})
+		c.addRules(trustedNamespace, ruleGroup{Name: "platform", Rules: []ruleSpec{
+			{Alert: "OfUp", Expr: `histogram_quantile(0.5, latency_seconds_bucket and on (pod) up{namespace="shop"}) > 0`},
+			{Alert: "OfTenant", Expr: `absent(histogram_count(latency_seconds))`},
 		}})
 		c.addRules("blog", ruleGroup{Name: "blog", Rules: []ruleSpec{{Alert: "OfOtherTeam", Expr: `histogram_count(latency_seconds{job="blog/web"}) > 0`}}})
 	}
 	withScraping(t, func(c *churn) {
 		c.deploy("node-1", "shop", "a").serves(func(time.Duration) string {
-			return "# TYPE latency_seconds histogram\nlatency_seconds_bucket{le=\"2\"} 4\nlatency_seconds_bucket{le=\"+Inf\"} 4\n"
+			return "# TYPE latency_seconds histogram\nlatency_seconds_bucket{le=\"2\"} 4\nlatency_seconds_bucket{le=\"+Inf\"} 4\n" +
+				"up_bucket 1\n"
 		})
 		c.advance(400)
 		c.wantValue(classic, 390, "1")
 		c.wantValue(native+" or "+classic, 390, "1")
 		c.wantResponse(http.StatusOK, why, instantPath, "query", native)
-		c.wantResponse(http.StatusOK, why, instantPath, "query", `sum(rate(latency_seconds[2m]))`)
 		c.wantResponse(http.StatusServiceUnavailable, why, strictInstantPath, "query", native)
-		if _, warnings := dataOf[any](c.all[0], instantPath, url.Values{"query": {native + " or " + classic}}); len(warnings) > 0 {
-			t.Errorf("a query of both forms has the warnings %q", warnings)
+		for _, query := range []string{
+			native + " or " + classic,
+			`up{namespace="shop"}`,
+			`histogram_quantile(0.5, latency_seconds_bucket and on (pod) up{namespace="shop"})`,
+			`latency_seconds or histogram_count(other_seconds)`,
+			`histogram_count(latency_seconds{namespace="blog"})`,
+		} {
+			if _, warnings := dataOf[any](c.all[0], instantPath, url.Values{"query": {query}}); len(warnings) > 0 {
+				t.Errorf("%s has the warnings %q", query, warnings)
+			}
 		}
 		c.wantRules(map[string]string{
 			"Native":      "err inactive: " + why,
+			"Recorded":    "err inactive: " + why,
+			"OfUp":        "ok firing: ",
+			"OfTenant":    "ok firing: no target has reported latency_seconds",
 			"Either":      "ok firing: no target has reported latency_seconds",
 			"OfOtherTeam": "ok inactive: no target has reported latency_seconds",
 		})

@@ -70,13 +70,23 @@ func newCatalog() *Catalog {
 // Has reports whether a target has had a metric. Unless namespace is empty, only the targets that may have series of that
 // namespace count: its own, and the trusted ones.
 func (c *Catalog) Has(namespace, metric string) bool {
+	if namespace != "" {
+		return c.HasFrom(metric, func(name string, trusted bool) bool { return trusted || name == namespace })
+	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if namespace == "" || c.names[metric] == 0 {
-		return c.names[metric] > 0
+	return c.names[metric] > 0
+}
+
+// HasFrom reports whether an accepted target has had a metric. accepts must not use the catalog.
+func (c *Catalog) HasFrom(metric string, accepts func(namespace string, trusted bool) bool) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.names[metric] == 0 {
+		return false
 	}
 	for name, ns := range c.namespaces {
-		if e, ok := ns.metrics[metric]; ok && (name == namespace || e.trusted) {
+		if e, ok := ns.metrics[metric]; ok && accepts(name, e.trusted) {
 			return true
 		}
 	}

@@ -252,6 +252,9 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	m.finish(j, err)
 	j.status.Warning = h.String()
 	j.status.Hints = joinNonEmpty("; ", h.failedRules.hint(), j.status.Hints)
+	if result.Result.LacksBuckets {
+		j.status.Hints = joinNonEmpty("; ", j.status.Hints, promql.WhyNoBuckets)
+	}
 }
 
 // room returns how many alerts a rule may return.

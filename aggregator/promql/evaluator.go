@@ -146,6 +146,8 @@ type Session struct {
 	failures  *ruleFailures // of all operations
 	// readsOthers is [Result.ReadsOthers].
 	readsOthers *atomic.Bool
+	// lacksBuckets collects [Result.LacksBuckets] from the nested queries of the current query.
+	lacksBuckets *atomic.Bool
 	// enclosing has the recording rules within which the session runs, outermost first.
 	enclosing []*recording.Entry
 	// payer is set within a trusted rule that runs for a confined reader. It is the outermost such reader.
@@ -217,6 +219,7 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 		s := &Session{evaluator: &own, opts: opts, failures: newRuleFailures(), defaultsLookback: defaultsLookback, needsTime: needsTime}
 		s.covered = s.newUnion()
 		s.readsOthers = new(atomic.Bool)
+		s.lacksBuckets = new(atomic.Bool)
 		return cmp.Or(run(ctx, s), failure())
 	})
 }

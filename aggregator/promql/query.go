@@ -33,6 +33,8 @@ type Result struct {
 	// ReadsOthers is set if trusted rules have read more than the caller may see. Anything that Coverage lacks may then
 	// affect any series.
 	ReadsOthers bool
+	// LacksBuckets is set if the query, or a recording rule that it reads, has the warning [WhyNoBuckets].
+	LacksBuckets bool
 
 	evaluation *evaluation
 }
@@ -81,6 +83,10 @@ func (s *Session) withFailures(r *Result, err error) (*Result, error) {
 	s.failures.warn(&r.Warnings)
 	r.FailedRules = s.failures.failed()
 	r.ReadsOthers = s.readsOthers.Load()
+	r.LacksBuckets = s.lacksBuckets.Swap(false)
+	if r.LacksBuckets {
+		r.Warnings.Add(errNoBuckets)
+	}
 	return r, nil
 }
 
@@ -165,6 +171,9 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	}
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {
 		roundMatrix(matrix)
+	}
+	if q.lacksBuckets() {
+		s.lacksBuckets.Store(true)
 	}
 	result.Warnings.Merge(ofNative)
 	if !isEmpty(result.Value) {

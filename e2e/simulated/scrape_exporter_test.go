@@ -46,6 +46,7 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.monitor(trustedNamespace, "exporter", `{"podMetricsEndpoints": [{"port": "http", "relabelings": [{"targetLabel": "job", "replacement": "node-exporter"}]}]}`)
 		c.advance(500)
 		c.wantValue(`sum(node_load1)`, 490, "6")
+		c.wantValue(`(node_hwmon_temp_celsius > 75) and on (instance) node_load1`, 490, "95")
 		c.wantValue(`count(node_load1{job="node-exporter"})`, 490, "3")
 		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "err inactive: its collector may be off"})
 		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")

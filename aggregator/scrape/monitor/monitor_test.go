@@ -302,6 +302,26 @@ func TestExportersThatRollcallReplaces(t *testing.T) {
 	}
 }
 
+func TestInstanceOfNodeExporterIsItsNode(t *testing.T) {
+	for name, c := range map[string]struct{ image, job, endpoint, want string }{
+		"its image":         {"node-exporter:1", "sensors", `{port: metrics}`, `instance="node-1"`},
+		"its job":           {"custom:1", "node-exporter", `{port: metrics}`, `instance="node-1"`},
+		"another container": {"node-exporter:1", "sensors", `{port: web}`, `instance="10.0.0.1:8080"`},
+		"relabelled":        {"node-exporter:1", "sensors", `{port: metrics, relabelings: [{sourceLabels: [__address__], targetLabel: instance}]}`, `instance="10.0.0.1:9090"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := testPod()
+			pod.Namespace = "monitoring"
+			pod.Containers[1].Image = c.image
+			service := testService()
+			service.Namespace = "monitoring"
+			service.Name = c.job
+			m := parse(t, ServiceMonitor, "monitoring", `{attachMetadata: {node: false}, endpoints: [`+c.endpoint+`]}`)
+			wantPart(t, describe(pod, service, m), c.want)
+		})
+	}
+}
+
 // FuzzMonitor checks that no specification of a tenant reaches beyond its pod.
 func FuzzMonitor(f *testing.F) {
 	f.Add(`{"endpoints":[{"port":"web","relabelings":[{"targetLabel":"__address__","replacement":"10.0.0.1:80"}]}]}`)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/strutil"
 
@@ -158,7 +159,11 @@ func (p *Pool) resultOf(c *candidate) Result {
 		return Result{Pool: p, Err: err}
 	}
 	t := &targets.Target{Pod: model.PodRef{Namespace: pod.Namespace, Name: pod.Name, UID: pod.KubeletUID}, IP: c.ip(), Confined: confined}
-	r := p.relabel(t, p.discovered(c))
+	discovered := p.discovered(c)
+	if c.runsNodeExporter() || discovered[targets.JobLabel] == targets.NodeExporter {
+		discovered[prommodel.InstanceLabel] = pod.Node // as in Rollcall's series of the node, with which rules join
+	}
+	r := p.relabel(t, discovered)
 	if r.Err != nil {
 		return r
 	}
@@ -197,20 +202,37 @@ func (p *Pool) checkCandidate(c *candidate, confined bool) error {
 // is scraped, and agents keep only the metrics that Rollcall lacks.
 func collectedOtherwise(c *candidate, metricsPath string, confined bool) error {
 	for i := range c.pod.Containers {
-		image, _, _ := strings.Cut(c.pod.Containers[i].Image, "@")
-		program, _, _ := strings.Cut(path.Base(image), ":")
-		isExporter := strings.HasSuffix(program, "node-exporter") || strings.HasSuffix(program, "node_exporter")
+		program := programOf(&c.pod.Containers[i])
 		switch {
 		case c.container != nil && c.container != &c.pod.Containers[i], c.pod.Containers[i].CustomResources:
 		case program == "kube-state-metrics":
 			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself", ErrSkipped)
-		case isExporter && confined:
+		case isNodeExporter(program) && confined:
 			return fmt.Errorf("%w, because Rollcall has the metrics of node_exporter itself; for further ones, see alerts.trustedNamespaces", ErrSkipped)
 		case program == "rollcall-agent" && strings.HasPrefix(metricsPath, "/metrics/"):
 			return fmt.Errorf("%w, because Rollcall has the agent's samples itself", ErrSkipped)
 		}
 	}
 	return nil
+}
+
+// programOf returns the name of a container's image, without its registry and version.
+func programOf(c *Container) string {
+	image, _, _ := strings.Cut(c.Image, "@")
+	program, _, _ := strings.Cut(path.Base(image), ":")
+	return program
+}
+
+func isNodeExporter(program string) bool {
+	return strings.HasSuffix(program, "node-exporter") || strings.HasSuffix(program, "node_exporter")
+}
+
+// runsNodeExporter reports whether the image of the candidate's container is node_exporter. Without a container, any may be.
+func (c *candidate) runsNodeExporter() bool {
+	if c.container != nil {
+		return isNodeExporter(programOf(c.container))
+	}
+	return slices.ContainsFunc(c.pod.Containers, func(one Container) bool { return isNodeExporter(programOf(&one)) })
 }
 
 // discovered returns the labels of a candidate before the pool's relabelings. Some values may be empty.

@@ -12,7 +12,7 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 	withScraping(t, func(c *churn) {
 		c.advance(200)
 		c.wantRules(map[string]string{"Loaded": "ok inactive: ", "Gone": "err inactive: scrape node_exporter"})
-		instance, _ := c.addMachine("node-exporter")
+		instance, fail := c.addMachine("node-exporter")
 		c.advance(600)
 		for query, want := range map[string]string{
 			`sum(node_load1)`:                                              "12",
@@ -28,6 +28,10 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 			c.wantValue(query, 590, want)
 		}
 		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: "})
+
+		fail()
+		c.advance(800)
+		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", job="node-exporter"})`, 790, "1")
 	}, readLoads, evaluating(t, `{alert: Loaded, expr: 'node_load1{job="node-exporter"} > 5'}, {alert: Gone, expr: 'absent(up{job="node-exporter"})'}`))
 }
 

@@ -4,7 +4,7 @@ groups:
   rules:
   # A tenant chooses its jobs, so topk keeps it from exceeding the rule's limit of alerts.
   - alert: ScrapeTargetDown
-    expr: topk by (namespace) (10, count by (namespace, job) (up{job!~"kubelet|node-exporter|kube-state-metrics"} == 0))
+    expr: topk by (namespace) (10, count by (namespace, job) (up{job!~"kubelet|kube-state-metrics"} == 0))
     for: 15m
     keep_firing_for: 5m
     labels: {severity: warning}

@@ -206,7 +206,7 @@ Watchdog:
   query: max(ALERTS{alertname="Watchdog"})
 ScrapeTargetDown:
   title: Targets that are down, by job
-  query: count by (namespace, job) (up{job!~"kubelet|node-exporter|kube-state-metrics", $object} == 0)
+  query: count by (namespace, job) (up{job!~"kubelet|kube-state-metrics", $object} == 0)
 RollcallMonitorRefused:
   title: Refused monitors
   query: max by (namespace, kind, name) (rollcall_monitor_refused)

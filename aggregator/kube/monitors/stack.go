@@ -8,10 +8,14 @@ import (
 )
 
 // isReplaced reports whether a monitor, given its name and labels, is that of a program which Rollcall replaces or does not need.
-func isReplaced(name string, labels map[string]string) bool {
+// trusted is set if its namespace is trusted. Rollcall then scrapes node_exporter.
+func isReplaced(name string, labels map[string]string, trusted bool) bool {
 	program := labels["app.kubernetes.io/name"]
-	if slices.Contains([]string{"kube-state-metrics", "node-exporter", "prometheus-node-exporter"}, program) {
+	switch program {
+	case "kube-state-metrics":
 		return true
+	case "node-exporter", "prometheus-node-exporter":
+		return !trusted
 	}
 	if !targets.IsOfStack(labels) {
 		return false

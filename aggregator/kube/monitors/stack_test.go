@@ -16,16 +16,22 @@ func TestIsReplaced(t *testing.T) {
 		prefix + "operator":            {ofChart("operator"), true},
 		prefix + "prometheus":          {ofChart("prometheus"), true},
 		"kps-kube-state-metrics":       {map[string]string{"app.kubernetes.io/name": "kube-state-metrics"}, true},
-		"kps-prometheus-node-exporter": {map[string]string{"app.kubernetes.io/name": "prometheus-node-exporter"}, true},
+		"kps-prometheus-node-exporter": {map[string]string{"app.kubernetes.io/name": "prometheus-node-exporter"}, false},
 		prefix + "kube-etcd":           {ofChart("kube-etcd"), false},
 		prefix + "alertmanager":        {ofChart("alertmanager"), false},
 		"additional-operator":          {ofChart("prometheus"), false},
 		"postgres-operator":            {map[string]string{"app": "postgres-operator"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := isReplaced(name, tt.labels); got != tt.want {
+			if got := isReplaced(name, tt.labels, true); got != tt.want {
 				t.Errorf("got %t, want %t", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestUntrustedNodeExporterIsReplaced(t *testing.T) {
+	if !isReplaced("exporter", map[string]string{"app.kubernetes.io/name": "node-exporter"}, false) {
+		t.Error("its refusal would raise an alert, although its pods are skipped")
 	}
 }

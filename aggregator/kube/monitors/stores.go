@@ -82,7 +82,7 @@ func (w *Watches) monitors(r discovery.Resource) store[*unstructured.Unstructure
 			return nil
 		}
 		o := &monitor.Object{Kind: kind, Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time}
-		o.Replaced = isReplaced(o.Name, u.GetLabels())
+		o.Replaced = isReplaced(o.Name, u.GetLabels(), w.cfg.Trusts(namespace))
 		spec, _ := json.Marshal(u.Object["spec"]) // It was decoded from JSON.
 		if len(spec) <= monitor.MaxSpec {
 			o.Spec = string(spec)

@@ -21,7 +21,8 @@ func (n *needs) hints(c Catalogue, namespace string) string {
 	if n.unreachable != nil {
 		unreachable = n.unreachable.Warning()
 	}
-	return joinNonEmpty("; ", unreachable, n.unreportedHint(c.Scraped(), namespace), n.mismatchHint(), n.retentionHint(c))
+	scraped := c.Scraped()
+	return joinNonEmpty("; ", unreachable, n.unreportedHint(scraped, namespace), n.machinesHint(scraped), n.mismatchHint(), n.retentionHint(c))
 }
 
 // caveat returns the note for the alerts of a rule if a limit of Rollcall may have caused them, or else "".

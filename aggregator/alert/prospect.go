@@ -12,16 +12,14 @@ import (
 func (m *Manager) prospectOf(j job, lacks []promql.Lack) Prospect {
 	onlyUnwatched := true
 	onlyHidden := true
-	onlyUnreported := true
 	for _, l := range lacks {
 		onlyUnwatched = onlyUnwatched && m.isUnwatched(l)
-		onlyUnreported = onlyUnreported && l.Why == whyUnreported
 		onlyHidden = onlyHidden && reach.IsHidden(l, j.group.Namespace)
 	}
 	switch {
 	case onlyUnwatched:
 		return NeedsWatch
-	case onlyUnreported, onlyHidden && m.prober.mayAppear(j.needs.probes):
+	case onlyHidden && m.prober.mayAppear(j.needs.probes):
 		return NeedsSeries
 	}
 	return NeedsChange

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/promql/parser"
@@ -12,12 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-const (
-	whyNoExporter = "Rollcall does not have this metric; scrape node_exporter for it, in one of alerts.trustedNamespaces"
-	whyUnreported = "Rollcall does not have this metric, and no node_exporter has reported it; its collector may be off"
-	// exporterMetric is a metric that each node_exporter has, and Rollcall does not.
-	exporterMetric = "node_scrape_collector_success"
-)
+const whyNoExporter = "Rollcall does not have this metric; scrape node_exporter for it, in one of alerts.trustedNamespaces"
 
 // exporterLacks returns the rule's selectors that need a target with the job of node_exporter, unless there is such a target.
 // Like an unknown metric, they stop a rule in any position. scraped may be nil.
@@ -26,16 +22,34 @@ func (n *needs) exporterLacks(scraped promql.Scraped) (all []promql.Lack) {
 		return nil
 	}
 	for _, ms := range n.stored {
-		name := ms.Required(model.NameLabel)
-		if name == "" || ms.Required(targets.JobLabel) != targets.NodeExporter || !catalog.MayBeScraped(ms) {
+		if !needsExporterJob(ms) {
 			continue
 		}
-		lack := promql.Lack{Name: ms.Only(targets.JobLabel).Selector(name), Why: whyNoExporter}
+		lack := promql.Lack{Name: ms.Only(targets.JobLabel).Selector(ms.Required(model.NameLabel)), Why: whyNoExporter}
 		if !slices.Contains(all, lack) {
 			all = append(all, lack)
 		}
 	}
 	return all
+}
+
+// needsExporterJob reports whether only targets with the job of node_exporter can have the series of a selector.
+func needsExporterJob(ms model.Matchers) bool {
+	hasJob := ms.Required(targets.JobLabel) == targets.NodeExporter
+	return hasJob && ms.Required(model.NameLabel) != "" && catalog.MayBeScraped(ms)
+}
+
+// machinesHint reports a selector of the job of node_exporter that covers no node of the cluster. scraped may be nil.
+func (n *needs) machinesHint(scraped promql.Scraped) string {
+	if scraped == nil || scraped.HasExporterOnNodes() {
+		return ""
+	}
+	i := slices.IndexFunc(n.stored, func(ms model.Matchers) bool { return needsExporterJob(ms) && !catalog.NamesAddresses(ms) })
+	if i < 0 {
+		return ""
+	}
+	const text = "%.100s of the job node-exporter covers only other machines, because no pod has that job"
+	return fmt.Sprintf(text, n.stored[i].Required(model.NameLabel))
 }
 
 // unsupplied returns the reasons why targets do not supply the series of some selectors, by the text of each selector.
@@ -46,29 +60,22 @@ func (n *needs) unsupplied(scraped promql.Scraped, namespace string) map[string]
 		return reasons
 	}
 	for _, ms := range n.stored {
-		why := n.whyNotExported(scraped, ms)
-		if n.needsNative(scraped, ms, namespace) {
-			why = promql.WhyNative
-		}
-		if why != "" {
-			reasons[ms.Selector("")] = why
+		switch {
+		case n.needsNative(scraped, ms, namespace):
+			reasons[ms.Selector("")] = promql.WhyNative
+		case n.needsExporter(scraped, ms):
+			reasons[ms.Selector("")] = whyNoExporter
 		}
 	}
 	return reasons
 }
 
-// whyNotExported returns the reason if a selector needs a metric of node_exporter that no target has had, or else "".
-// A rule about absent series works without the metric.
-func (n *needs) whyNotExported(scraped promql.Scraped, ms model.Matchers) string {
+// needsExporter reports whether a selector needs a metric of node_exporter, and no target is one. A rule about absent series
+// works without the metric.
+func (n *needs) needsExporter(scraped promql.Scraped, ms model.Matchers) bool {
 	name := ms.Required(model.NameLabel)
-	isOfExporter := targets.IsExporterMetric(name) && ms.Match(targets.JobLabel, targets.NodeExporter) && catalog.MayBeScraped(ms)
-	switch {
-	case !isOfExporter || n.absence || scraped.Has("", name):
-		return ""
-	case scraped.HasJob(targets.NodeExporter) || scraped.Has("", exporterMetric):
-		return whyUnreported
-	}
-	return whyNoExporter
+	isOfExporter := targets.IsCollectorMetric(name) && ms.Match(targets.JobLabel, targets.NodeExporter) && catalog.MayBeScraped(ms)
+	return isOfExporter && !n.absence && !scraped.HasExporter()
 }
 
 // needsNative reports whether a selector of the rule needs a native histogram. The buckets of another tenant do not count,

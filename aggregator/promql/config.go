@@ -66,6 +66,10 @@ type Scraped interface {
 	HasFrom(metric string, accepts func(namespace string, trusted bool) bool) bool
 	// HasJob reports whether a target has had [targets.NodeExporter], or one of [targets.BuiltinJobs].
 	HasJob(job string) bool
+	// HasExporter reports whether a trusted target has been a node_exporter, with any job.
+	HasExporter() bool
+	// HasExporterOnNodes reports whether a pod has had the job [targets.NodeExporter].
+	HasExporterOnNodes() bool
 	// Metrics returns the metrics of some namespaces by name. The caller owns the map.
 	Metrics(visible func(namespace string) bool) map[string]targets.Metric
 }

@@ -27,7 +27,7 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 		} {
 			c.wantValue(query, 590, want)
 		}
-		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: "})
+		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: up of the job node-exporter covers only other machines"})
 
 		fail()
 		c.advance(800)
@@ -38,11 +38,13 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 	t.Parallel()
 	const rules = `{alert: Hot, expr: 'node_hwmon_temp_celsius > 75'}, {alert: HotInJob, expr: 'node_hwmon_temp_celsius{job="node-exporter"} > 75'},
-		{alert: Pool, expr: 'node_zfs_zpool_state > 0'}, {alert: Either, expr: 'node_zfs_zpool_state > 0 or node_load1 > 1'}`
+		{alert: Pool, expr: 'node_zfs_zpool_state > 0'}, {alert: Either, expr: 'node_zfs_zpool_state > 0 or node_load1 > 1'},
+		{alert: Evictions, expr: 'node_collector_evictions_total > 0'}`
 	withScraping(t, func(c *churn) {
 		c.advance(200)
 		const lacking = "err inactive: scrape node_exporter"
 		c.wantRules(map[string]string{"Hot": lacking, "HotInJob": lacking, "Pool": lacking, "Either": "ok firing: node_zfs_zpool_state"})
+		c.wantRules(map[string]string{"Evictions": "ok inactive: no target has reported node_collector_evictions_total"})
 
 		exporter := c.deploy("node-1", trustedNamespace, "exporter")
 		exporter.serves(func(time.Duration) string { return "node_load1 2\nnode_hwmon_temp_celsius 95\n" })
@@ -52,7 +54,7 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.wantValue(`sum(node_load1)`, 490, "6")
 		c.wantValue(`(node_hwmon_temp_celsius > 75) and on (instance) node_load1`, 490, "95")
 		c.wantValue(`count(node_load1{job="node-exporter"})`, 490, "3")
-		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "err inactive: its collector may be off"})
+		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "ok inactive: no target has reported node_zfs_zpool_state"})
 		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")
 	}, readLoads, evaluating(t, rules))
 }

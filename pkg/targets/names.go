@@ -51,6 +51,23 @@ func IsExporterMetric(metric string) bool {
 	return strings.HasPrefix(metric, "node_") && !strings.Contains(metric, ":")
 }
 
+// IsCollectorMetric reports whether a name belongs to one of node_exporter's collectors. Other programs use the prefix node_
+// too, such as the controller manager, and OpenCost for its costs.
+func IsCollectorMetric(metric string) bool {
+	rest, ok := strings.CutPrefix(metric, "node_")
+	if !ok || strings.Contains(metric, ":") || strings.HasSuffix(metric, "_cost") {
+		return false
+	}
+	subsystem, _, _ := strings.Cut(rest, "_")
+	return slices.Contains([]string{
+		"arp", "bcache", "bonding", "btrfs", "buddyinfo", "cgroups", "cooling", "cpu", "disk", "dmi", "drbd", "drm", "edac", "entropy",
+		"ethtool", "fibrechannel", "filesystem", "forks", "hwmon", "infiniband", "interrupts", "ipvs", "ksmd", "lnstat", "logind", "md",
+		"memory", "mountstats", "netstat", "network", "nf", "nfs", "nfsd", "ntp", "nvme", "os", "perf", "power", "pressure", "processes",
+		"procs", "qdisc", "rapl", "schedstat", "selinux", "slabinfo", "sockstat", "softirqs", "softnet", "sysctl", "systemd", "tape", "tcp",
+		"textfile", "thermal", "time", "timex", "udp", "vmstat", "watchdog", "wifi", "xfrm", "xfs", "zfs", "zoneinfo",
+	}, subsystem)
+}
+
 // WorkloadOf returns the part of a pod's name that its replicas share, or "" if there is none. One job may have several
 // applications, as that of the annotated pods does.
 func WorkloadOf(pod string) string {

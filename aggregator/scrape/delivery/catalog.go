@@ -35,7 +35,8 @@ type Catalog struct {
 	names map[string]int
 	bytes int
 	// jobs has the time at which each job of [Catalog.HasJob] was last reported.
-	jobs map[string]time.Time
+	jobs      map[string]time.Time
+	exporters exporters
 	// fetched has the time at which each catalog was fetched.
 	fetched map[targets.Catalog]time.Time
 	expired time.Time
@@ -177,6 +178,7 @@ func (c *Catalog) unknown(catalogs []targets.Catalog) (wanted []targets.Catalog)
 		c.firstReport = time.Now()
 	}
 	for _, one := range catalogs {
+		c.exporters.add(one, nil)
 		mayBeMachine := one.Trusted && one.Workload == ""
 		isBuiltin := slices.Contains(targets.BuiltinJobs(), one.Job)
 		if isBuiltin || one.Job == targets.NodeExporter {
@@ -199,6 +201,7 @@ func (c *Catalog) addMetrics(of targets.Catalog, metrics []targets.Metric) {
 		clear(c.fetched)
 	}
 	c.fetched[of] = time.Now()
+	c.exporters.add(of, metrics)
 	ns := c.namespaces[of.Namespace]
 	if ns == nil {
 		ns = &namespaceCatalog{metrics: map[string]entry{}}

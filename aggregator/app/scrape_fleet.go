@@ -68,7 +68,7 @@ func (f *fleetFeed) nodes() (all []assignment.Node) {
 	members := f.members.gossip.snapshot()
 	add := func(name string, supported bool) {
 		facts := listed[name]
-		n := assignment.Node{Name: name, Zone: facts.Zone, Created: facts.Created, Leaving: facts.Leaving != "" || !supported}
+		n := assignment.Node{Name: name, Zone: facts.Zone, Address: facts.Address, Created: facts.Created, Leaving: facts.Leaving != "" || !supported}
 		agent, presence := members.Lookup(identity.Agent, name)
 		n.Agentless = !supported && presence != roster.Alive
 		switch {

@@ -16,6 +16,8 @@ type Node struct {
 	Name string
 	// Zone is the node's failure domain, or empty if it is unknown.
 	Zone string
+	// Address is the node's internal IP address, or empty. Only the discovery of targets needs it.
+	Address string
 	// Created is zero if the node's age is unknown.
 	Created time.Time
 	// Leaving is the reason why the node may go soon, such as "cordoned", or empty.

@@ -38,5 +38,8 @@ func leaving(n *corev1.Node) string {
 // forPlacement returns the facts that placement needs.
 func (n node) forPlacement() placement.Node {
 	labels := Labels{n.labels}
-	return placement.Node{Name: n.state.Name, Zone: labels.Get(corev1.LabelTopologyZone), Created: n.created, Leaving: n.leaving, Labels: labels}
+	return placement.Node{
+		Name: n.state.Name, Zone: labels.Get(corev1.LabelTopologyZone), Address: n.state.Address,
+		Created: n.created, Leaving: n.leaving, Labels: labels,
+	}
 }

@@ -29,7 +29,9 @@ const (
 // A Node is a node of the cluster.
 type Node struct {
 	Name, Zone string
-	Created    time.Time
+	// Address is its internal IP address, or empty.
+	Address string
+	Created time.Time
 	// Leaving is set if the node is not ready, or may go soon.
 	Leaving bool
 	// Agentless is set if it has no agent, and is not meant to.
@@ -81,6 +83,16 @@ func NewFleet(nodes []Node) Fleet {
 		}
 	}
 	return f
+}
+
+// Addresses returns the names and the addresses of the nodes in a new set.
+func (f *Fleet) Addresses() map[string]bool {
+	all := make(map[string]bool, 2*len(f.byName))
+	for name, c := range f.byName {
+		all[name] = true
+		all[cmp.Or(c.Address, name)] = true
+	}
+	return all
 }
 
 // Node returns a node, or the zero value if it is unknown.

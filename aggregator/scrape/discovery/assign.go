@@ -21,7 +21,9 @@ type Fleet struct {
 
 // SetFleet replaces the nodes and their agents. It lists the resource [Nodes].
 func (d *Discovery) SetFleet(f Fleet) {
+	addresses := f.Addresses()
 	d.change(func() {
+		d.setNodeAddresses(addresses)
 		before := d.fleet
 		d.fleet = f
 		hasChanged := func(node string) bool {

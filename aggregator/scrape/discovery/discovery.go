@@ -42,9 +42,11 @@ type Discovery struct {
 	// there may list the nodes of the control plane, and so replaces the built-in targets of their pods.
 	claimed map[string]string
 	// remote has the hosts that need an assignment, by their keys. mustAssign is set after a change of them or of the fleet.
-	remote     map[string]*host
-	fleet      Fleet
-	mustAssign bool
+	remote map[string]*host
+	fleet  Fleet
+	// nodeAddresses is the result of [assignment.Fleet.Addresses]. It is replaced, not modified.
+	nodeAddresses map[string]bool
+	mustAssign    bool
 	// tentative is set if the last assignment may have lacked running agents.
 	tentative bool
 	// initial has the pods of the first lists that remain to be evaluated. It is nil until these are complete, at listedAt.

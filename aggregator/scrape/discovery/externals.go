@@ -111,6 +111,17 @@ func (d *Discovery) ReplaceIngresses(all []*monitor.Ingress) {
 	})
 }
 
+// setNodeAddresses marks the work for a change of the nodes' addresses. The caller holds d.mu.
+func (d *Discovery) setNodeAddresses(addresses map[string]bool) {
+	if maps.Equal(addresses, d.nodeAddresses) {
+		return
+	}
+	d.nodeAddresses = addresses
+	for _, ns := range d.namespaces {
+		ns.externalsChanged = ns.externalsChanged || d.cfg.Trusts(ns.name)
+	}
+}
+
 // notePod marks the work for a pod that has come, changed or gone.
 func (ns *namespace) notePod(p *monitor.Pod) {
 	ns.externalsChanged = ns.externalsChanged || p.IsAPIServer()
@@ -136,6 +147,7 @@ func (d *Discovery) evaluateExternals(ns *namespace) {
 	bindings, guessBindings := ns.bindings, ns.guessBindings
 	monitors, guesses := d.monitorsFor(ns), d.guessesFor(ns)
 	ingresses := slices.Collect(maps.Values(ns.ingresses))
+	nodeAddresses := d.nodeAddresses
 	apiServer := d.apiServerFor(ns)
 	if apiServer != nil && ns.runsAPIServer() {
 		apiServer = nil
@@ -149,6 +161,9 @@ func (d *Discovery) evaluateExternals(ns *namespace) {
 		}
 		for _, b := range bindings {
 			all = append(all, b.Externals(apiServer)...)
+		}
+		for i := range all {
+			all[i].SkipNode(nodeAddresses)
 		}
 		return all
 	}

@@ -34,3 +34,17 @@ func TestSharedLabelsAreNoted(t *testing.T) {
 		})
 	}
 }
+
+func TestNodesAreNoMachines(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		const pool = "scrapeConfig/monitoring/hosts"
+		const spec = `{"jobName": "node-exporter", "staticConfigs": [{"targets": ["192.0.2.1:9100", "192.0.2.2:9100", "node-1:9100"]}]}`
+		first := assignment.Node{Name: "node-1", Address: "192.0.2.1", Scrapes: true}
+		f.setNodes(first)
+		f.SetMonitor(&monitor.Object{Kind: monitor.ScrapeConfig, Namespace: "monitoring", Name: "hosts", Spec: spec})
+		f.wantTargets("node-1", pool+" http://192.0.2.2:9100/metrics")
+		f.setNodes(first, assignment.Node{Name: "node-2", Address: "192.0.2.2"})
+		f.wantTargets("node-1")
+		f.wantReason(pool, "it is a node of the cluster")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,7 @@ const MaxRoutes, MaxRouteBytes = 256, 32 << 10
 var (
 	errUntrustedAddress = errors.New("it has an address without a targetRef to one of its pods, so both its namespace and the monitor's must be trusted; see alerts.trustedNamespaces")
 	errUntrustedIngress = errors.New("relabelings cannot give it another prober, another namespace or a job of the control plane, unless its namespace is in alerts.trustedNamespaces")
+	errOwnNode          = fmt.Errorf("%w, because it is a node of the cluster, whose metrics Rollcall has itself; for further ones, run node_exporter as a pod", ErrSkipped)
 	errNoHost           = errors.New("a rule has no host")
 	errRoutes           = fmt.Errorf("it exceeds %d labels or %[3]d KiB of paths, or it or its untrusted namespace exceeds %[2]d paths; list fewer URLs in a static Probe", MaxObjectLabels, MaxRoutes, MaxRouteBytes>>10)
 )
@@ -36,6 +38,18 @@ type External struct {
 	// Zone may be empty. Created is the time of the object that names the address.
 	Zone    string
 	Created time.Time
+}
+
+// SkipNode removes a target that has the job of node_exporter and one of the nodes' addresses. Its series would double
+// the sums over Rollcall's own series of that job.
+func (e *External) SkipNode(addresses map[string]bool) {
+	t := e.Target
+	if t == nil || e.Pool.Monitor.Kind == Probe || t.Labels.Get(targets.JobLabel) != targets.NodeExporter {
+		return
+	}
+	if u := (url.URL{Host: hostOf(t)}); addresses[u.Hostname()] {
+		e.Result = Result{Pool: e.Pool, Err: errOwnNode}
+	}
 }
 
 // external returns the result for the discovered labels of a target that an object of a namespace names.

@@ -20,8 +20,9 @@ import (
 // without a node. Calls to add are serialized, and a record is valid until add returns.
 //
 // Conditions on the label node in q.Where choose the logs. Objects in a namespace are visible to a
-// caller who may see the pods there, and other objects to one who may see nodes. A query that names a
-// namespace outside the scope fails with the [query.Grant.Refusal].
+// caller who may see the pods there, and other objects to one who may see nodes. A query of only Namespaces
+// also shows those whose pods the caller may see. A query that names a namespace outside the scope fails with
+// the [query.Grant.Refusal].
 //
 // If add rejects the record of an agent, that node is missing. If it rejects one that was computed from
 // memory, States returns its error.

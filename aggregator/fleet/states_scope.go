@@ -38,6 +38,9 @@ func scopeStates(ctx context.Context, scope query.Scope, f state.Filter) (states
 			return s, err
 		}
 		s.nodes = &nodes
+		if nodes.Empty() && slices.Equal(f.Kinds, []state.Kind{state.KindNamespace}) {
+			return scopeOwnNamespaces(ctx, scope, f)
+		}
 	}
 	s.filter.Kinds = nil
 	for _, kind := range f.Kinds {
@@ -57,6 +60,24 @@ func scopeStates(ctx context.Context, scope query.Scope, f state.Filter) (states
 		s.filter.Where = s.filter.Where.And(model.NamespaceLabel, names)
 	case s.nodes != nil && nodes.Empty():
 		s.filter.Where = s.filter.Where.With(model.Present(model.NamespaceLabel))
+	}
+	return s, nil
+}
+
+// scopeOwnNamespaces narrows a filter of Namespaces to those whose pods the request may read. The role view shows them too.
+func scopeOwnNamespaces(ctx context.Context, scope query.Scope, f state.Filter) (statesScope, error) {
+	s := statesScope{filter: f, where: f.Where, routing: f.Where.Without(model.NodeLabel)}
+	pods, err := scope.Samples(ctx, query.Subject{Pods: true, Namespace: f.Name})
+	if err = cmp.Or(err, pods.Refusal); err != nil {
+		return s, err
+	}
+	s.pods = &pods
+	s.filter.Where = s.routing
+	switch names, all := pods.Namespaces(); {
+	case pods.Empty():
+		s.filter.Kinds = nil
+	case !all:
+		s.filter.Where = s.filter.Where.And(model.PodLabel, names) // That label stands for the object's name.
 	}
 	return s, nil
 }

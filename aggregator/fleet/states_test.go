@@ -125,6 +125,40 @@ func TestStatesWithinTheScope(t *testing.T) {
 	}
 }
 
+func TestTenantReadsItsOwnNamespace(t *testing.T) {
+	shop := query.Namespaces{Names: []string{"shop"}, Hidden: 1}
+	for name, c := range map[string]struct {
+		rights              rights
+		object, where, want string
+	}{
+		"nodes":           {rights: rights{nodes: true}, want: "shop@ vault@"},
+		"all pods":        {rights: rights{pods: query.Namespaces{All: true}}, want: "shop@ vault@"},
+		"tenant":          {rights: rights{pods: shop}, want: "shop@"},
+		"its own name":    {rights: rights{pods: shop}, object: "shop", want: "shop@"},
+		"another name":    {rights: rights{pods: shop}, object: "vault"},
+		"another pattern": {rights: rights{pods: shop}, where: `pod=~"v.*"`},
+		"no rights":       {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, _ := watchedFleet(t, nodes{"a"})
+				var all []changelog.Change
+				for _, namespace := range []string{"shop", "vault"} {
+					object := &state.Object{Resource: &state.Resource{}}
+					all = append(all, changelog.Change{Ref: state.Ref{Kind: state.KindNamespace, Name: namespace}, Version: state.Version{Object: object}})
+				}
+				f.Recorder.Replace(state.KindNamespace, all)
+				where, _ := model.ParseSelector(c.where)
+				filter := state.Filter{Period: lastSeconds(1), Kinds: []state.Kind{state.KindNamespace}, Name: c.object, Where: where}
+				got, _, err := namesIn(query.WithCaller(t.Context(), query.NewCaller(c.rights)), f.Scoped(query.Policy{}), filter)
+				if got != c.want || (err != nil) != (c.object == "vault") {
+					t.Errorf("got %q and %v, want %q", got, err, c.want)
+				}
+			})
+		})
+	}
+}
+
 // onlyOn implements [PodLocations] for namespaces that have run on one node.
 type onlyOn string
 

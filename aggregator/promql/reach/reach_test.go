@@ -118,7 +118,7 @@ func TestOperators(t *testing.T) {
 }
 
 func TestUntrustedNamespace(t *testing.T) {
-	const exception = ` unless on (namespace) kube_namespace_labels{label_maintenance="true"}`
+	const exception = ` unless on (namespace) kube_namespace_labels{namespace="bank", label_maintenance="true"}`
 	checkAll(t, reach.Scope{Namespace: "shop"}, []example{
 		{`(kube_deployment_spec_replicas - kube_deployment_status_replicas_available) > 0` + exception, "warns", trust},
 		{`kube_pod_container_info{image=~".*:latest"}` + exception, "warns", trust},
@@ -128,7 +128,7 @@ func TestUntrustedNamespace(t *testing.T) {
 		{`node_load1`, "stops", trust},
 		{`machine_cpu_cores`, "stops", trust},
 		{`instance:node_num_cpu:sum`, "stops", trust},
-		{`kube_namespace_labels`, "stops", trust},
+		{`kube_namespace_created`, "works", ""},
 		{`rollcall_rules_failing`, "stops", trust},
 		{`container_memory_cache{id="/"}`, "stops", trust},
 		{`kube_pod_info{namespace=~"bank|web"}`, "stops", trust},

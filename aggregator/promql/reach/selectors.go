@@ -16,8 +16,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -229,10 +227,7 @@ func existsIn(ctx context.Context, ms model.Matchers, namespace string) bool {
 	if !ms.Match(model.NamespaceLabel, namespace) {
 		return false
 	}
-	found := resolve(ctx, ms.With(model.Equal(model.NamespaceLabel, namespace)))
-	// A Namespace has the label namespace, but belongs to the cluster.
-	found.States = slices.DeleteFunc(found.States, func(f *kubemetrics.Family) bool { return f.Kind == state.KindNamespace })
-	return found.Count() > 0
+	return resolve(ctx, ms.With(model.Equal(model.NamespaceLabel, namespace))).Count() > 0
 }
 
 // firstImpossible returns the first matcher that leaves no series. The matchers together must leave none.

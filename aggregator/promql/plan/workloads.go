@@ -45,7 +45,11 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	if found.Pushdown.Machines {
 		return nil
 	}
+	namespace := owners.selection.Matchers.Required(model.NamespaceLabel) // It rules out nodes.
 	if outlastsSeries(&found.Pushdown.Op) && mayMove(owners.selection.Matchers) {
+		if namespace != "" {
+			syntax.Narrow(owners.product.LHS, model.Equal(model.NamespaceLabel, namespace))
+		}
 		innermost.LHS = byPod(a, x, factor, owners.included)
 		return nil
 	}
@@ -63,7 +67,7 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 			op.Grouping = append(op.Grouping, name)
 		}
 	}
-	if namespace := owners.selection.Matchers.Required(model.NamespaceLabel); namespace != "" { // It rules out nodes.
+	if namespace != "" {
 		op.Matchers = op.Matchers.With(model.Equal(model.NamespaceLabel, namespace))
 	}
 	return withFactor(p.placeholder(found), factor)

@@ -92,6 +92,8 @@ func (r *scheduled) analyze(records *recording.Set, budget *recording.Budget) {
 		return
 	}
 	r.needs = needsOf(r.rule, r.group, records)
+	keepChecks(r.needs.selectors, r.selectors)
+	r.selectors = r.needs.selectors
 	if r.confined && r.needs.err == nil && r.rule.Alert != "" {
 		r.needs.err = checkTemplates(r.rule)
 	}

@@ -118,6 +118,8 @@ type scheduled struct {
 	tracker
 	// needs is nil if the rule is not loaded. Its rule and group are then those of its last version, or empty.
 	needs *needs
+	// selectors are those of its last analysis, which outlast the wait for the next.
+	selectors []*checkedSelector
 	// status lacks the alerts.
 	status RuleStatus
 	// first is the first evaluation in this process. No evaluation precedes notBefore, which is usually

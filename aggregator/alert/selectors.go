@@ -49,6 +49,18 @@ func checkedSelectorsOf(namespace string, selectors []model.Matchers) (all []*ch
 	return all[:min(len(all), maxCheckedSelectors)]
 }
 
+// keepChecks replaces each selector by an equal one of an earlier analysis, with its hint and the time of its next check.
+func keepChecks(selectors, earlier []*checkedSelector) {
+	for i, s := range selectors {
+		text := s.matchers.Selector("")
+		for _, old := range earlier {
+			if old.namespace == s.namespace && old.matchers.Selector("") == text {
+				selectors[i] = old
+			}
+		}
+	}
+}
+
 // check updates the hint and the time of the next check. A check that fails keeps the hint.
 func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) {
 	found, err := c.Mismatch(ctx, s.matchers, s.namespace, at)

@@ -46,3 +46,19 @@ func TestOneNamespaceCannotUseUpTheChecksOfSelectors(t *testing.T) {
 		}
 	})
 }
+
+func TestEditOfAnotherRuleKeepsTheHints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})
+		m, _ := start(t, Config{}, Env{Rules: rules, Evaluator: allMistaken{constant(), new(atomic.Int64)}}, new(inbox))
+		after(2)
+		added := rule.Group{Name: "new", Namespace: "shop", Rules: []rule.Rule{{Alert: "B", Expr: "kube_pod_info"}}}
+		rules.set([]rule.Group{rules.Groups()[0], added})
+		for n := 3; n < 5; n++ {
+			after(n)
+			if got := m.Groups(nil)[0].Rules[0].Hints; !strings.Contains(got, "mistaken") {
+				t.Errorf("minute %d: got the hints %q", n, got)
+			}
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -19,7 +20,7 @@ import (
 )
 
 const (
-	// maxMatchers limits the matchers of a selector that are examined. Each takes up to three listings.
+	// maxMatchers limits the matchers of a selector that are examined. Each takes up to five listings.
 	maxMatchers = 6
 	// maxAlternatives limits the values of a pattern such as a|b that are compared with each value of a label.
 	maxAlternatives = 8
@@ -83,7 +84,7 @@ type search struct {
 
 // run returns the first mistake among some matchers, or "".
 func (s *search) run(ctx context.Context, demands model.Matchers) (reason string, err error) {
-	s.names, err = s.lister.LabelNames(ctx, s.known)
+	demands, err = s.begin(ctx, demands)
 	if err != nil || len(s.names) == 0 {
 		return "", err
 	}
@@ -111,6 +112,52 @@ func (s *search) run(ctx context.Context, demands model.Matchers) (reason string
 		}
 	}
 	return "", nil
+}
+
+// begin sets the first names, and returns the matchers that remain to be examined. It tries the selector's namespace first,
+// because a listing without one goes to all nodes. The names stay empty if the metric may still appear.
+func (s *search) begin(ctx context.Context, demands model.Matchers) (rest model.Matchers, err error) {
+	if namespace := demands.Only(model.NamespaceLabel); len(namespace) > 0 {
+		s.names, err = s.lister.LabelNames(ctx, s.known.With(namespace...))
+		if err != nil || len(s.names) > 0 {
+			s.known = s.known.With(namespace...)
+			return demands.Without(model.NamespaceLabel), err
+		}
+		if exists, err := s.hasTargets(ctx, namespace); err != nil || exists {
+			return nil, err
+		}
+	}
+	s.names, err = s.lister.LabelNames(ctx, s.known)
+	return demands, err
+}
+
+// hasTargets reports whether the metric is scraped, and any target has some labels.
+func (s *search) hasTargets(ctx context.Context, ms model.Matchers) (bool, error) {
+	if !s.isScraped {
+		return false, nil
+	}
+	names, err := s.lister.LabelNames(ctx, upWith(ms...))
+	return len(names) > 0, err
+}
+
+// upWith returns the selector of the targets with some labels.
+func upWith(ms ...*labels.Matcher) model.Matchers {
+	return model.Matchers{model.Equal(model.NameLabel, targets.Up)}.With(ms...)
+}
+
+// isTargetLabel reports whether all of the metric's values of a label are those of its targets. An application may have a
+// label service of its own, whose values appear over time.
+func (s *search) isTargetLabel(ctx context.Context, name string, values []string) (bool, error) {
+	jobs, err := s.lister.LabelValues(ctx, targets.JobLabel, s.known)
+	if err != nil {
+		return false, err
+	}
+	ofTargets, err := s.lister.LabelValues(ctx, name, upWith(model.OneOf(targets.JobLabel, jobs)))
+	isOwn := func(value string) bool {
+		_, found := slices.BinarySearch(ofTargets, value)
+		return !found
+	}
+	return !slices.ContainsFunc(values, isOwn), err
 }
 
 // explainLabel returns the mistake of a matcher whose label no series has, or "".
@@ -151,7 +198,13 @@ func (s *search) explainTarget(ctx context.Context, m *labels.Matcher, values []
 	if m.Name == targets.JobLabel && slices.Contains(targets.BuiltinJobs(), m.Value) { // A cluster may hide its control plane.
 		return "", nil
 	}
-	ofTargets, err := s.lister.LabelValues(ctx, m.Name, model.Matchers{model.Equal(model.NameLabel, targets.Up)})
+	if exists, err := s.hasTargets(ctx, s.known.Only(model.NamespaceLabel).With(m)); err != nil || exists {
+		return "", err
+	}
+	if ofTarget, err := s.isTargetLabel(ctx, m.Name, values); err != nil || !ofTarget {
+		return explainValue(m, values), err
+	}
+	ofTargets, err := s.lister.LabelValues(ctx, m.Name, upWith())
 	if err != nil || slices.ContainsFunc(ofTargets, m.Matches) {
 		return "", err
 	}
@@ -166,11 +219,22 @@ func (s *search) explainTarget(ctx context.Context, m *labels.Matcher, values []
 func explainValue(m *labels.Matcher, values []string) string {
 	wanted := catalog.ListedValues(m, m.Name)
 	for _, one := range wanted[:min(len(wanted), maxAlternatives)] {
-		if i := slices.IndexFunc(values, func(value string) bool { return spelling.IsTypo(one, value) }); i >= 0 {
+		isMeant := func(value string) bool { return spelling.IsTypo(one, value) || isSameBound(m.Name, one, value) }
+		if i := slices.IndexFunc(values, isMeant); i >= 0 {
 			return fmt.Sprintf("the nearest value of %.100s is %.100q", m.Name, values[i])
 		}
 	}
 	return ""
+}
+
+// isSameBound reports whether two values of a label are the same bucket or quantile. Agents store le="1" as le="1.0".
+func isSameBound(label, a, b string) bool {
+	if label != labels.BucketLabel && label != "quantile" {
+		return false
+	}
+	x, errA := strconv.ParseFloat(a, 64)
+	y, errB := strconv.ParseFloat(b, 64)
+	return errA == nil && errB == nil && x == y
 }
 
 // nearest returns the name that is most like a wanted one, or else the first that contains it, or "".

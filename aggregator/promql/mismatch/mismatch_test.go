@@ -2,6 +2,7 @@ package mismatch
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -31,6 +32,7 @@ func (all seriesList) LabelValues(_ context.Context, name string, ms model.Match
 			values = append(values, s.Get(name))
 		}
 	}
+	slices.Sort(values)
 	return values, nil
 }
 
@@ -41,6 +43,9 @@ func TestCheck(t *testing.T) {
 		"__name__ up job idle namespace blog",
 		"__name__ requests job production/cart namespace shop code 200 method GET result success zone zone-a",
 		"__name__ requests job other namespace wiki status 200",
+		"__name__ up job other namespace wiki service orders",
+		"__name__ client_errors job production/cart namespace shop service orders",
+		"__name__ latency_bucket job other namespace wiki service orders le 1.0",
 		"__name__ kube_job_failed namespace shop condition true",
 	} {
 		all = append(all, labels.FromStrings(strings.Fields(text)...))
@@ -66,6 +71,10 @@ func TestCheck(t *testing.T) {
 		`requests{result=~"suxcess|other"}`:          `the nearest value of result is "success"`,
 		`requests{job="cart"}`:                       `no target has such a value of job, and the nearest is "production/cart"`,
 		`up{namespace="${NAMESPACE}"}`:               `no target has such a value of namespace`,
+		`client_errors{service="payments"}`:          "",
+		`client_errors{service="ordres"}`:            `the nearest value of service is "orders"`,
+		`latency_bucket{service="payments"}`:         `no target has such a value of service`,
+		`latency_bucket{le="1"}`:                     `the nearest value of le is "1.0"`,
 		`kube_job_failed{namespace="shpo"}`:          `the nearest value of namespace is "shop"`,
 	} {
 		t.Run(selector, func(t *testing.T) {
@@ -79,5 +88,37 @@ func TestCheck(t *testing.T) {
 				t.Errorf("got %q and %v, want %q", found.Hint, err, want)
 			}
 		})
+	}
+}
+
+// A confinedList fails a listing without a namespace.
+type confinedList struct{ seriesList }
+
+var errAllNodes = errors.New("the listing goes to all nodes")
+
+func (l confinedList) LabelNames(ctx context.Context, ms model.Matchers) ([]string, error) {
+	if ms.Required(model.NamespaceLabel) == "" {
+		return nil, errAllNodes
+	}
+	return l.seriesList.LabelNames(ctx, ms)
+}
+
+func (l confinedList) LabelValues(ctx context.Context, name string, ms model.Matchers) ([]string, error) {
+	if ms.Required(model.NamespaceLabel) == "" {
+		return nil, errAllNodes
+	}
+	return l.seriesList.LabelValues(ctx, name, ms)
+}
+
+func TestCorrectSelectorIsCheckedWithinItsNamespace(t *testing.T) {
+	l := confinedList{seriesList{
+		labels.FromStrings("__name__", "up", "namespace", "shop"),
+		labels.FromStrings("__name__", "requests", "namespace", "shop", "code", "200"),
+	}}
+	for _, metric := range []string{"requests", "errors"} {
+		ms := model.Matchers{model.Equal(model.NameLabel, metric), model.Equal(model.NamespaceLabel, "shop"), model.Equal("code", "500")}
+		if found, err := Check(t.Context(), l, ms); err != nil || found.Hint != "" {
+			t.Errorf("%s: got %q and %v", metric, found.Hint, err)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // analysisTime is how long the analysis of untrusted namespaces may delay an evaluation, not counting the
@@ -73,7 +74,7 @@ func (m *Manager) analyze(namespace string) {
 			continue
 		}
 		for _, r := range g.rules {
-			if err := m.guard(&r.tracker, func() { r.analyze(m.analysis.records, &budget) }); err != nil {
+			if err := m.guard(&r.tracker, func() { r.analyze(m.analysis.records, m.env.Evaluator.Shares(), &budget) }); err != nil {
 				r.needs = &needs{err: err}
 			}
 			for _, p := range r.needs.probes {
@@ -85,7 +86,7 @@ func (m *Manager) analyze(namespace string) {
 }
 
 // analyze sets the needs of a rule. The work for a confined one is deducted from budget.
-func (r *scheduled) analyze(records *recording.Set, budget *recording.Budget) {
+func (r *scheduled) analyze(records *recording.Set, shares query.Shares, budget *recording.Budget) {
 	namespace := r.group.Namespace
 	if r.confined && !records.For(namespace).Charge(budget, r.rule.Expr) {
 		r.needs = &needs{err: errNamespaceCost}
@@ -94,6 +95,7 @@ func (r *scheduled) analyze(records *recording.Set, budget *recording.Budget) {
 	r.needs = needsOf(r.rule, r.group, records)
 	keepChecks(r.needs.selectors, r.selectors)
 	r.selectors = r.needs.selectors
+	r.needs.setProbes(namespace, shares)
 	if r.confined && r.needs.err == nil && r.rule.Alert != "" {
 		r.needs.err = checkTemplates(r.rule)
 	}

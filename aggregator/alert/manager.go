@@ -14,7 +14,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 const (
@@ -30,7 +29,6 @@ const (
 type Evaluator interface {
 	Catalogue
 	Recordings() *recording.Set
-	Shares() query.Shares
 	Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult
 }
 

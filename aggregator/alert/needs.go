@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // A Catalogue reports which selectors can have no series in this cluster. [promql.Evaluator] implements it.
@@ -24,6 +25,7 @@ type Catalogue interface {
 	Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report
 	Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (mismatch.Finding, error)
 	Scraped() promql.Scraped
+	Shares() query.Shares
 	Retention() time.Duration
 }
 
@@ -41,7 +43,9 @@ type needs struct {
 	// jobs lists the parts of the control plane that the rule selects.
 	jobs []string
 	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
+	// [needs.setProbes] sets it and shares.
 	probes []probe
+	shares query.Shares
 	// back is how far before its evaluation the rule reads. It is 0 for a built-in rule, which works with any retention.
 	back time.Duration
 	// needsWholeWindow is set if a history that is too short can start an alert.
@@ -86,7 +90,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	if err != nil {
 		return &needs{err: err}
 	}
-	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Confined)}
+	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable}
 	if g.Source != rule.FromBuiltin {
 		n.stored = in.Stored
 		n.confined = in.Confined
@@ -225,8 +229,9 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	isOutdated := machines != n.machines || !slices.Equal(hidden, n.hidden) || !maps.Equal(whyUnsupplied, n.whyUnsupplied)
 	if n.unreachable == nil || isOutdated {
 		scope.Unsupplied = func(ms model.Matchers) string { return whyUnsupplied[ms.Selector("")] }
+		scope.Shares = withoutWithheld(n.shares, hidden)
 		scope.Hidden = func(ms model.Matchers) bool {
-			p, ok := probeOf(scope.Namespace, ms)
+			p, ok := probeOf(scope.Namespace, ms, n.shares)
 			return ok && slices.Contains(hidden, p)
 		}
 		report := c.Unreachable(ctx, n.expr, scope)

@@ -27,7 +27,8 @@ const (
 
 // A finding is what the queries of a probe have shown so far.
 type finding struct {
-	// own and foreign are set once the namespace, or one of the platform, has had such series. own is also set if a share may have them.
+	// own and foreign are set once the namespace, or one of the platform, has had such series. For a shared probe, own
+	// includes the shared series, and foreign is set while no share gives the metric to any namespace.
 	own, foreign bool
 	// ofTeam is set while another team has them. The next look at other teams is not before nextLook. Each look that
 	// fails or finds series doubles lookPause.
@@ -128,24 +129,45 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 	at := slices.MaxFunc(jobs, func(a, b job) int { return a.at.Compare(b.at) }).at
 	open := p.open(jobs, at)
 	p.lookNearby(ctx, open, at)
+	p.lookAtShares(ctx, open, at)
 	p.lookAtTeams(ctx, open, at)
 	p.searchHistory(ctx, open, at)
 }
 
-// lookNearby looks for recent series in the probes' own namespaces and in the platform's.
+// lookNearby looks for recent series in the probes' own namespaces, and in their shares or else in the platform's.
 func (p *prober) lookNearby(ctx context.Context, probes []probe, at time.Time) {
-	text := func(one probe) string {
+	queryOf := func(one probe) promql.Query {
 		window := probeWindow
 		if last := p.findings[one].answered; !last.IsZero() { // A group may have a longer interval.
 			window = max(window, at.Sub(last))
 		}
-		return one.expression(window, model.OneOf(model.NamespaceLabel, slices.Concat(p.platform, []string{one.namespace})))
+		if one.shared {
+			return one.ownQuery(window)
+		}
+		return one.queryIn(window, model.OneOf(model.NamespaceLabel, slices.Concat(p.platform, []string{one.namespace})))
 	}
-	for one, seen := range p.query(ctx, probes, at, text) {
+	for one, seen := range p.query(ctx, probes, at, queryOf) {
 		f := p.findings[one]
 		f.own = seen.own
 		f.foreign = f.foreign || seen.any
 		f.answered = at
+	}
+}
+
+// lookAtShares looks for the metrics that an exporter has, and that its shares exclude for all namespaces. If any namespace
+// may read a metric, the probe's namespace may still get it, as with the first request to an Ingress.
+func (p *prober) lookAtShares(ctx context.Context, probes []probe, at time.Time) {
+	var due []probe
+	for _, one := range probes {
+		if one.shared && one.metric != "" && !p.findings[one].own {
+			due = append(due, one)
+		}
+	}
+	queryOf := func(one probe) promql.Query { return one.withheldQuery(p.platform, p.evaluator.Shares()) }
+	for one, seen := range p.query(ctx, due, at, queryOf) {
+		if seen.whole {
+			p.findings[one].foreign = seen.any
+		}
 	}
 }
 
@@ -157,8 +179,8 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 	for _, one := range probes {
 		f := p.findings[one]
 		switch {
-		case !one.exact || f.own || f.foreign || at.Before(f.nextLook):
-		case p.isRecorded(one.bareName):
+		case one.shared, !one.exact || f.own || f.foreign || at.Before(f.nextLook):
+		case one.bare && p.isRecorded(one.metric):
 			f.ofTeam = true
 		default:
 			f.nextLook = at.Add(f.lookPause)
@@ -166,8 +188,8 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 			due = append(due, one)
 		}
 	}
-	text := func(one probe) string { return one.expression(probeWindow, model.Present(model.NamespaceLabel)) }
-	for one, seen := range p.query(ctx, due, at, text) {
+	queryOf := func(one probe) promql.Query { return one.queryIn(probeWindow, model.Present(model.NamespaceLabel)) }
+	for one, seen := range p.query(ctx, due, at, queryOf) {
 		f := p.findings[one]
 		f.ofTeam = seen.any || (f.ofTeam && !seen.whole)
 		if !seen.any {
@@ -195,8 +217,8 @@ func (p *prober) searchHistory(ctx context.Context, probes []probe, at time.Time
 			due = append(due, one)
 		}
 	}
-	text := func(one probe) string { return one.expression(cmp.Or(p.evaluator.Retention(), probeWindow), one.own()) }
-	for one, seen := range p.query(ctx, due, at, text) {
+	queryOf := func(one probe) promql.Query { return one.ownQuery(cmp.Or(p.evaluator.Retention(), probeWindow)) }
+	for one, seen := range p.query(ctx, due, at, queryOf) {
 		p.findings[one].own = seen.own
 		p.findings[one].searched = seen.whole
 	}
@@ -208,7 +230,7 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 	for _, j := range jobs {
 		for _, one := range j.needs.probes {
 			if p.findings[one] == nil {
-				p.findings[one] = &finding{own: one.isShared(p.evaluator.Shares()), foreign: one.exported}
+				p.findings[one] = &finding{foreign: one.exported}
 			}
 			if j.needs.callsAbsent && j.rule.Alert != "" {
 				p.findings[one].ofAbsence = true
@@ -232,20 +254,22 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 
 // A sighting is the result of a probe's query.
 type sighting struct {
-	// own and any are set if the probe's namespace, or any, has such series.
+	// own and any are set if the probe's namespace may read such series, or any namespace has them.
 	own, any bool
 	// whole is set if the result lacks no series, so that a series which it does not have did not exist.
 	whole bool
 }
 
 // query runs a query for each of some probes. It omits those that fail.
-func (p *prober) query(ctx context.Context, probes []probe, at time.Time, text func(probe) string) map[probe]sighting {
+func (p *prober) query(ctx context.Context, probes []probe, at time.Time, queryOf func(probe) promql.Query) map[probe]sighting {
 	if len(probes) == 0 {
 		return nil
 	}
 	var queries []promql.Query
 	for _, one := range probes {
-		queries = append(queries, promql.Query{Text: text(one), Time: at, Namespace: one.namespace, Unconfined: true})
+		q := queryOf(one)
+		q.Time = at
+		queries = append(queries, q)
 	}
 	all := map[probe]sighting{}
 	for i, result := range p.evaluator.Batch(ctx, queries) {
@@ -253,7 +277,9 @@ func (p *prober) query(ctx context.Context, probes []probe, at time.Time, text f
 		if err != nil {
 			continue
 		}
-		isOwn := func(s prom.Sample) bool { return s.Metric.Get(namespaceLabel) == probes[i].namespace }
+		isOwn := func(s prom.Sample) bool {
+			return !queries[i].Unconfined || s.Metric.Get(namespaceLabel) == probes[i].namespace
+		}
 		all[probes[i]] = sighting{
 			own:   slices.ContainsFunc(namespaces, isOwn),
 			any:   len(namespaces) > 0,

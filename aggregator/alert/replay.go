@@ -143,6 +143,7 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
 		return err
 	}
+	n.setProbes(r.group.Namespace, r.history.Shares())
 	lookup, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()
 	lacks := n.lacks(lookup, r.history, reach.Scope{Namespace: r.group.Namespace, Recordings: records}, r.hidden(lookup, n.probes))
@@ -205,7 +206,7 @@ func (r *replay) hidden(ctx context.Context, probes []probe) (found []probe) {
 		if !p.exported {
 			continue
 		}
-		result, err := r.history.Range(ctx, p.expression(window, p.own()), now, now, time.Second, promql.Options{MinShare: promql.AnyShare})
+		result, err := r.history.Range(ctx, p.ownQuery(window).Text, now, now, time.Second, promql.Options{MinShare: promql.AnyShare})
 		if err != nil {
 			continue // The replay reports its own errors.
 		}

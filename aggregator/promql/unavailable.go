@@ -19,7 +19,6 @@ type Lack = reach.Lack
 // Unreachable is like [reach.Check], for the namespaces that the fleet serves. It sends no request.
 func (e *Evaluator) Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report {
 	scope.Served = e.fleet.Policy().Namespaces
-	scope.Shares = e.Shares()
 	scope.Scrapes = e.cfg.Scraped != nil
 	scope.Machines = e.cfg.Scraped
 	return reach.Check(ctx, text, scope)

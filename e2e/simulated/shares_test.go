@@ -24,6 +24,7 @@ ingress_requests_total{namespace="shop", ingress="web"} %v
 ingress_requests_total{namespace="bank", ingress="web"} %v
 # HELP ingress_vaults Only the bank has these.
 ingress_vaults{namespace="bank"} 1
+ingress_reloaded 1
 # HELP controller_keys No team has these.
 controller_keys 1
 `
@@ -134,6 +135,11 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 			{Alert: "Gone", Expr: `absent(aws_depth)`},
 			{Alert: "OfBank", Expr: `ingress_requests_total{exported_namespace="bank"} > 0`},
 			{Alert: "Keys", Expr: `controller_keys{namespace="platform"} > 0`},
+			{Alert: "NoReader", Expr: `ingress_reloaded == 0`},
+			{Alert: "NoReaderThere", Expr: `ingress_reloaded{namespace="platform"} == 0`},
+			{Alert: "Excluded", Expr: `aws_depth{queue="salaries"} > 0`},
+			{Alert: "NotYet", Expr: `ingress_vaults > 0`},
+			{Alert: "NotYetExported", Expr: `ingress_vaults{exported_namespace="shop"} > 0`},
 		}})
 	}
 	withShares(t, func(c *churn, exporter *application) {
@@ -141,6 +147,8 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 		c.wantRules(map[string]string{
 			"Busy": "ok firing", "Quiet": "ok inactive", "Deep": "ok firing", "Gone": "ok inactive",
 			"OfBank": "err inactive: scrape.shared", "Keys": "err inactive: scrape.shared",
+			"NoReader": "err inactive: scrape.shared", "NoReaderThere": "err inactive: scrape.shared", "Excluded": "ok inactive: scrape.shared",
+			"NotYet": "ok inactive: no recent series", "NotYetExported": "ok inactive: no recent series",
 		})
 		for _, reader := range []string{"", "shop"} {
 			if got, _ := c.queryAs(reader, `ingress:rate{namespace="shop"} == 4`, c.second()); len(got) != 1 {
@@ -155,6 +163,10 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests", "Ingress 4")
 		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests exported_namespace=bank", "error: .*")
 		c.wantCustom("shop/namespaces/shop/controller_keys", "error: no target .*")
+
+		c.deployWorker("node-2", "platform", "gateway-0").serves(fixed(`ingress_reloaded{namespace="shop"} 0` + "\n"))
+		c.wait(2 * time.Minute)
+		c.wantRules(map[string]string{"NoReader": "ok firing", "NoReaderThere": "ok firing"})
 
 		exporter.serves(brokenPage)
 		c.wait(time.Minute)

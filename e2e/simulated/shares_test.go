@@ -192,3 +192,25 @@ func TestMissingSharedTarget(t *testing.T) {
 		}
 	})
 }
+
+func TestAutoscalerReadsItsObjectFromAllExporters(t *testing.T) {
+	t.Parallel()
+	shares := func(c *churn) {
+		c.flags = append(c.flags, `--scrape-share={__name__=~"lb_.+", namespace="edge"}`, `--scrape-share={__name__=~"lb_.+", namespace="platform"}`)
+		c.monitor("edge", "all", `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+	}
+	withShares(t, func(c *churn, _ *application) {
+		balancer := func(age time.Duration) string { return strings.ReplaceAll(ingress(age), "ingress_", "lb_") }
+		first := c.deployWorker("node-1", "edge", "lb-0")
+		first.serves(balancer)
+		c.deployWorker("node-2", "platform", "lb-0").serves(balancer)
+		c.advance(400)
+		const request = "shop/ingresses.networking.k8s.io/web/lb_requests"
+		c.wantCustom(request, "Ingress 4")
+		c.wantCustom(request+" exported_namespace=bank", "Ingress 60")
+
+		first.serves(brokenPage)
+		c.wait(3 * time.Minute)
+		c.wantCustom(request, "error: .* a target that reports on this namespace is down")
+	}, shares)
+}

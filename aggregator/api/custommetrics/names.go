@@ -18,9 +18,8 @@ import (
 type candidate struct {
 	metric string
 	isRate bool
-	// isShared is set if the series are those of a [query.Share]. exporterNamespace is then their label namespace.
-	isShared          bool
-	exporterNamespace string
+	// isShared is set if the series are those that other namespaces share.
+	isShared bool
 }
 
 const containerPrefix = "container_"

@@ -5,25 +5,29 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// withShared returns some candidates, followed by one for each other namespace that may share their series with the request's.
-// Pods get no shared series, because the label pod of those names the exporter.
-func (r *request) withShared(own []candidate) []candidate {
+// sharesOf returns the shares of other namespaces that may have series of a candidate. Pods get no shared series, because
+// the label pod of those names the exporter.
+func (r *request) sharesOf(m candidate) query.Shares {
 	isOtherNamespace := r.label == model.NamespaceLabel && r.name != r.namespace
 	if r.selected != nil || isOtherNamespace {
-		return own
+		return nil
 	}
+	all := r.Evaluator.Shares().ReadableIn(r.namespace, m.matchers().With(r.series...))
+	return slices.DeleteFunc(all, func(s query.Share) bool { return s.Namespace == r.namespace })
+}
+
+// withShared returns some candidates, followed by a shared candidate for each that has shares.
+func (r *request) withShared(own []candidate) []candidate {
 	all := slices.Clone(own)
 	for _, m := range own {
-		for _, share := range r.Evaluator.Shares().ReadableIn(r.namespace, m.matchers().With(r.series...)) {
-			shared := m
-			shared.isShared = true
-			shared.exporterNamespace = share.Namespace
-			if share.Namespace != r.namespace && !slices.Contains(all, shared) {
-				all = append(all, shared)
-			}
+		if len(r.sharesOf(m)) > 0 {
+			m.isShared = true
+			all = append(all, m)
 		}
 	}
 	return all
@@ -34,7 +38,27 @@ func (r *request) objectMatchers(m candidate) model.Matchers {
 	if !m.isShared {
 		return r.objects
 	}
-	return r.objects.Without(model.NamespaceLabel).With(model.Equal(model.NamespaceLabel, m.exporterNamespace))
+	shares := r.sharesOf(m)
+	ms := r.objectsIn(exportersOf(shares))
+	isForAll := func(s query.Share) bool { return s.ReaderLabel == "" }
+	if slices.ContainsFunc(shares, isForAll) && len(r.series.Only(reach.ExportedNamespace)) == 0 {
+		// Any tenant could otherwise move the autoscaler, with an object of the same name.
+		ms = ms.With(model.AnyOf(reach.ExportedNamespace, "", r.namespace))
+	}
+	return ms
+}
+
+// objectsIn returns the matchers of the objects, for the series of some namespaces.
+func (r *request) objectsIn(namespaces []string) model.Matchers {
+	return r.objects.Without(model.NamespaceLabel).With(model.AnyOf(model.NamespaceLabel, namespaces...))
+}
+
+// exportersOf returns the namespaces of some shares.
+func exportersOf(shares query.Shares) (namespaces []string) {
+	for _, s := range shares {
+		namespaces = append(namespaces, s.Namespace)
+	}
+	return namespaces
 }
 
 // objectOf returns the name of the object that a sum of a candidate describes.

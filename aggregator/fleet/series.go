@@ -37,6 +37,9 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 		}
 		for _, o := range parts[i] {
 			o.merger = m
+			if len(parts[i]) > 1 {
+				o.parts = parts[i]
+			}
 		}
 	}
 	for operations := range slices.Chunk(slices.Concat(parts...), eval.MaxOperations) {
@@ -93,6 +96,8 @@ type seriesOperation struct {
 	survey *routing.Survey
 	// isShared is set if the scope is that of a [query.Share], and not the caller's own.
 	isShared bool
+	// parts has all operations of its merger, if there are several.
+	parts []*seriesOperation
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome

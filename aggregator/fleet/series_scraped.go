@@ -12,16 +12,21 @@ import (
 // newChecker returns a checker for the operations with [eval.Operation.Checked], or nil if there are none.
 func (f *Fleet) newChecker(ctx context.Context, all []*seriesOperation) *missed.Checker {
 	var checked []*eval.Operation
+	parts := map[*eval.Operation][]*eval.Operation{}
 	for _, o := range all {
 		if o.whole.Checked {
 			checked = append(checked, &o.whole)
+		}
+		for _, part := range o.parts {
+			parts[&o.whole] = append(parts[&o.whole], &part.whole)
 		}
 	}
 	if len(checked) == 0 {
 		return nil
 	}
 	isServed := func(o *eval.Operation) bool { return f.Router != nil && f.Router.IsServed(ctx, o) }
-	return missed.NewChecker(missed.Config{History: f.Targets, Jobs: f.Jobs, IsServed: isServed, Resolution: f.Resolution, Retention: f.Retention()}, checked)
+	cfg := missed.Config{History: f.Targets, Jobs: f.Jobs, IsServed: isServed, Parts: parts, Resolution: f.Resolution, Retention: f.Retention()}
+	return missed.NewChecker(cfg, checked)
 }
 
 // narrowScraped implements [operation.narrow] for an operation with [eval.Operation.Checked]. It adds the zeros

@@ -214,3 +214,21 @@ func TestAutoscalerReadsItsObjectFromAllExporters(t *testing.T) {
 		c.wantCustom(request, "error: .* a target that reports on this namespace is down")
 	}, shares)
 }
+
+func TestRefusedMonitorsBesideShares(t *testing.T) {
+	t.Parallel()
+	withShares(t, func(c *churn, _ *application) {
+		for _, namespace := range []string{"shop", "platform"} {
+			c.monitor(namespace, "refused", `{"scrapeClass": "default", "selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		}
+		c.advance(400)
+		for metric, isComplete := range map[string]bool{"aws_depth": true, "ingress_requests_total": true, "aws_limit": true, "aws_unknown": false} {
+			if _, warnings := c.queryAs("shop", metric, 390); (warnings == "") != isComplete {
+				t.Errorf("%s has the warnings %q, want complete to be %t", metric, warnings, isComplete)
+			}
+		}
+		c.wantCustom("shop/namespaces/shop/aws_depth", "Namespace 7")
+		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests", "Ingress 4")
+		c.wantCustom("shop/namespaces/shop/aws_unknown", "error: .*refuses the PodMonitor shop/refused.*|error: .*shared with you.*")
+	})
+}

@@ -47,8 +47,11 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		candidates = candidatesOf(r.metric.Name)
 	}
 	for _, m := range r.withShared(candidates) {
-		found, err := r.sum(ctx, m)
+		found, err := r.sum(ctx, m, r.matchersFor(m))
 		if err != nil {
+			return nil, err
+		}
+		if err := r.reviewGaps(ctx, found); err != nil {
 			return nil, err
 		}
 		if err := r.findWorkloads(ctx, found); err != nil {
@@ -74,8 +77,8 @@ func (r *request) matchersFor(m candidate) model.Matchers {
 	return slices.Concat(m.matchers(), r.objectMatchers(m), r.series)
 }
 
-func (r *request) sum(ctx context.Context, m candidate) (*reading, error) {
-	operand := r.matchersFor(m).Selector("")
+func (r *request) sum(ctx context.Context, m candidate, ms model.Matchers) (*reading, error) {
+	operand := ms.Selector("")
 	if m.isRate {
 		operand = fmt.Sprintf("rate(%s[%v])", operand, prommodel.Duration(r.Window))
 	}

@@ -1,6 +1,7 @@
 package custommetrics
 
 import (
+	"context"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -31,6 +32,26 @@ func (r *request) withShared(own []candidate) []candidate {
 		}
 	}
 	return all
+}
+
+// reviewGaps replaces the gaps of an empty reading of the own namespace with the gaps of a query that includes the shares.
+// A refused monitor is a gap in any metric that no target serves, and must not hide the metric that an exporter serves.
+func (r *request) reviewGaps(ctx context.Context, found *reading) error {
+	hasOnlyGaps := len(found.sums) == 0 && len(found.gaps) > 0
+	if found.isShared || !hasOnlyGaps {
+		return nil
+	}
+	exporters := exportersOf(r.sharesOf(found.candidate))
+	if len(exporters) == 0 {
+		return nil
+	}
+	objects := r.objectsIn(append(exporters, r.namespace))
+	all, err := r.sum(ctx, found.candidate, slices.Concat(found.matchers(), objects, r.series))
+	if err != nil {
+		return err
+	}
+	found.gaps = all.gaps
+	return nil
 }
 
 // objectMatchers returns the matchers of the objects in the series of a candidate.

@@ -34,6 +34,8 @@ type Config struct {
 	Jobs    routing.Jobs
 	// IsServed is like [routing.Router.IsServed].
 	IsServed func(*eval.Operation) bool
+	// Parts has, for each operation of a selector that reads shares, all operations of that selector.
+	Parts map[*eval.Operation][]*eval.Operation
 	// Resolution is the agents' sampling interval, and Retention the longest retention of any agent.
 	Resolution, Retention time.Duration
 }

@@ -35,19 +35,25 @@ func (c *Checker) mayNeedGuessed(o *eval.Operation, t *history.Target, m *eval.M
 	return !c.isServed(o, "", "")
 }
 
-// isServed reports whether a target that is scraped has served an operation's metric. If pod is set, only the targets of
-// that pod's workload count.
+// isServed reports whether a target that is scraped has served an operation's metric, in the scope of any of its
+// [Config.Parts]. If pod is set, only the targets of that pod's workload count.
 func (c *Checker) isServed(o *eval.Operation, namespace, pod string) bool {
 	key := servedKey{operation: o, namespace: namespace, workload: cmp.Or(targets.WorkloadOf(pod), pod)}
 	isServed, known := c.servedOtherwise[key]
 	if known {
 		return isServed
 	}
-	narrowed := *o
-	if pod != "" {
-		narrowed.Matchers = o.Matchers.Without(model.PodLabel).With(model.Equal(model.NamespaceLabel, namespace), model.Equal(model.PodLabel, pod))
+	parts := c.cfg.Parts[o]
+	if len(parts) == 0 {
+		parts = []*eval.Operation{o}
 	}
-	isServed = c.cfg.IsServed(&narrowed)
+	isServed = slices.ContainsFunc(parts, func(part *eval.Operation) bool {
+		narrowed := *part
+		if pod != "" {
+			narrowed.Matchers = part.Matchers.Without(model.PodLabel).With(model.Equal(model.NamespaceLabel, namespace), model.Equal(model.PodLabel, pod))
+		}
+		return c.cfg.IsServed(&narrowed)
+	})
 	c.servedOtherwise[key] = isServed
 	return isServed
 }

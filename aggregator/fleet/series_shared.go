@@ -73,13 +73,15 @@ func (s *Scoped) scopeToShare(ctx context.Context, o eval.Operation, share query
 	return op, nil
 }
 
-// hideTargets removes the names and the reasons of absent targets. A share gives no right to see its targets.
+// hideTargets hides the names and removes the reasons of absent targets. A share gives no right to see its targets.
 func hideTargets(c *coverage.Coverage) {
 	for i, a := range c.Uncollected {
 		if a.OfTarget() && a.Why != missed.WhyHidden {
-			c.Uncollected[i] = coverage.Absence{
-				Source: a.Source, Node: a.Node, Target: coverage.AnyTarget(), Why: missed.WhyShared, Slight: a.Slight, From: a.From, To: a.To,
-			}
+			target := a.Target
+			target.Hidden = true
+			target.Namespace = "" // A team's alerts and recorded series have the team's namespace.
+			target.OtherNamespaces = true
+			c.Uncollected[i] = coverage.Absence{Source: a.Source, Node: a.Node, Target: target, Why: missed.WhyShared, Slight: a.Slight, From: a.From, To: a.To}
 		}
 	}
 }

@@ -176,6 +176,12 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 
 func TestMissingSharedTarget(t *testing.T) {
 	t.Parallel()
+	rules := func(c *churn) {
+		c.addRules("shop", ruleGroup{Name: "shared", Rules: []ruleSpec{
+			{Alert: "Used", Expr: `ingress_requests_total > 0`},
+			{Alert: "Idle", Expr: `rate(ingress_requests_total[2m]) < 1.9`},
+		}})
+	}
 	withShares(t, func(c *churn, _ *application) {
 		c.advance(400)
 		c.powerOff("node-1")
@@ -190,7 +196,13 @@ func TestMissingSharedTarget(t *testing.T) {
 				t.Errorf("a team gets %s, want a warning without the target", got)
 			}
 		}
-	})
+		if got, _ := c.queryAs("", `ALERTS{alertname="Used", alertstate="firing"}`, c.second()); len(got) != 2 {
+			t.Errorf("the firing alerts are %v, want one for each controller", got)
+		}
+		if got, _ := c.queryAs("", `max_over_time(ALERTS{alertname="Idle"}[25m])`, c.second()); len(got) > 0 {
+			t.Errorf("missed scrapes have started %v", got)
+		}
+	}, rules)
 }
 
 func TestAutoscalerReadsItsObjectFromAllExporters(t *testing.T) {
@@ -230,5 +242,24 @@ func TestRefusedMonitorsBesideShares(t *testing.T) {
 		c.wantCustom("shop/namespaces/shop/aws_depth", "Namespace 7")
 		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests", "Ingress 4")
 		c.wantCustom("shop/namespaces/shop/aws_unknown", "error: .*refuses the PodMonitor shop/refused.*|error: .*shared with you.*")
+	})
+}
+
+func TestReasonOfAMissedSharedTargetIsHidden(t *testing.T) {
+	t.Parallel()
+	withShares(t, func(c *churn, _ *application) {
+		c.advance(300)
+		c.monitor("platform", "all", `{"podMetricsEndpoints": [{"port": "http", "authorization": {"credentials": {"name": "token", "key": "value"}}}]}`)
+		c.advance(400)
+		_, all := c.queryAs("", `sum(aws_depth{namespace="platform"})`, 390)
+		_, ofTeam := c.queryAs("shop", `sum(aws_depth{namespace="platform"})`, 390)
+		for _, secret := range []string{"no such Secret", "platform/"} {
+			if !strings.Contains(all, secret) || strings.Contains(ofTeam, secret) {
+				t.Errorf("only an administrator should get %q: %q, %q", secret, all, ofTeam)
+			}
+		}
+		if !strings.Contains(ofTeam, "shared with you was not scraped") {
+			t.Errorf("a team gets the warnings %q, want the missed scrapes", ofTeam)
+		}
 	})
 }

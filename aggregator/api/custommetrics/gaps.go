@@ -35,8 +35,9 @@ func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
 	c := &result.Coverage
 	needsAll := of.isRate && r.selected != nil
 	for _, a := range c.Uncollected {
+		isOfVisiblePod := a.Target.Pod != "" && !a.Target.Hidden
 		switch {
-		case a.Slight && (!needsAll || a.Target.Pod == ""):
+		case a.Slight && (!needsAll || !isOfVisiblePod):
 		case a.Why == missed.WhyShared: // A recording rule may use a shared series for any pod.
 			all = append(all, gap{why: "samples are missing: " + a.Reason()})
 		case a.Target.Pod != "" && a.Target.Namespace == r.namespace:

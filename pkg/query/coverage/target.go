@@ -16,13 +16,18 @@ type Target struct {
 	// also have another namespace.
 	OtherLabels     bool `json:"otherLabels,omitempty"`
 	OtherNamespaces bool `json:"otherNamespaces,omitempty"`
+	// Hidden is set if the caller may read series of the target, but may not see the target. Its labels then serve only to hold alerts.
+	Hidden bool `json:"-"`
 }
 
 // AnyTarget stands for targets that are too many to list, or that the caller may not see.
 func AnyTarget() Target { return Target{OtherLabels: true, OtherNamespaces: true} }
 
-// String returns a name for messages, or "" if the target has no labels.
+// String returns a name for messages, or "" if the target has no labels or is hidden.
 func (t Target) String() string {
+	if t.Hidden {
+		return ""
+	}
 	name := cmp.Or(t.Pod, t.Instance)
 	if t.Namespace != "" {
 		name = t.Namespace + "/" + cmp.Or(name, "*")

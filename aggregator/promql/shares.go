@@ -36,10 +36,12 @@ func (s scrapedWithShares) Has(namespace, metric string) bool {
 func (s *Session) addSharedMetrics(ctx context.Context, metrics map[string]targets.Metric, visible func(namespace string) bool) error {
 	now := time.Now()
 	lastHour := Period{now.Add(-time.Hour).UnixMilli(), now.UnixMilli()}
+	listed := map[string]bool{}
 	for _, share := range s.evaluator.Shares() {
-		if visible(share.Namespace) {
+		if visible(share.Namespace) || listed[share.Namespace] {
 			continue
 		}
+		listed[share.Namespace] = true
 		described := s.evaluator.cfg.Scraped.Metrics(func(namespace string) bool { return namespace == share.Namespace })
 		add := func(series labels.Labels) error {
 			name := series.Get(model.NameLabel)
@@ -50,7 +52,8 @@ func (s *Session) addSharedMetrics(ctx context.Context, metrics map[string]targe
 		}
 		lenient := s.querier().in(selector.View{Optional: true}).session
 		lenient.opts.MinShare = AnyShare
-		shared := []selector.Selector{{Matchers: share.Matchers, Scraped: true}}
+		// The fleet limits the listing to the shares of that namespace.
+		shared := []selector.Selector{{Matchers: model.Matchers{model.Equal(model.NamespaceLabel, share.Namespace)}, Scraped: true}}
 		if err := lenient.listing(lastHour, groupingBy(model.NameLabel)).list(ctx, shared, add); err != nil {
 			return err
 		}

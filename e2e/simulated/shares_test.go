@@ -107,8 +107,13 @@ func testSharedQueries(c *churn) {
 		}
 	}
 
-	metadata := c.getAs("shop", "/api/v1/metadata", nil)
-	for text, want := range map[string]bool{"Requests of an Ingress": true, "ingress_vaults": false, "controller_keys": false} {
+	var metadata string
+	for node, paths := range c.requestsDuring(func() { metadata = c.getAs("shop", "/api/v1/metadata", nil) }) {
+		if len(paths) > 1 {
+			c.t.Errorf("the metadata takes the requests %q to %s, want one", paths, node)
+		}
+	}
+	for text, want := range map[string]bool{"Requests of an Ingress": true, "aws_depth": true, "ingress_vaults": false, "controller_keys": false} {
 		if strings.Contains(metadata, text) != want {
 			c.t.Errorf("the metadata has %q: got %t, want %t", text, !want, want)
 		}

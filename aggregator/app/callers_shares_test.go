@@ -122,6 +122,12 @@ func testCallersSeeOnlySharedSeries(t *testing.T, items map[string]string) {
 			}
 		}
 	}
+	for path, got := range one["tenant"] {
+		namesExporter := strings.Contains(path, "count%28") && strings.Contains(path, url.QueryEscape(`{namespace="platform"}`))
+		if namesExporter && !strings.Contains(path, "probe_success") && !strings.Contains(got, "only the shared series") {
+			t.Errorf("the tenant lacks the note about the share by %s:\n%.600s", path, got)
+		}
+	}
 	for name, hidden := range map[string][]string{
 		"tenant": {"safe"}, "manager": {"safe"}, "list of shop": {"safe"}, "banker": {"cart-host", "billing", "private", "platform_keys"},
 		"operator": {"cart-host", "public-queue"}, "list of nodes": {"cart-host", "public-queue"},

@@ -94,8 +94,8 @@ type seriesOperation struct {
 	// Either merger or survey receives the records. The other is nil.
 	merger *eval.Merger
 	survey *routing.Survey
-	// isShared is set if the scope is that of a [query.Share], and not the caller's own.
-	isShared bool
+	// ofShare is set if the scope is that of a [query.Share], and not the caller's own.
+	ofShare bool
 	// parts has all operations of its merger, if there are several.
 	parts []*seriesOperation
 	// leftOut describes what the caller may not see.
@@ -240,7 +240,7 @@ func (r *seriesRun) add(operation int, from *nodeQuery, records [][]byte) error 
 	}
 	records = o.filter.Apply(records)
 	var err error
-	if o.isShared { // Several shares may have series of one target.
+	if o.ofShare { // Several shares may have series of one target.
 		err = o.merger.AddSome(from.node, records...)
 	} else {
 		err = o.merger.Add(records...)

@@ -36,7 +36,7 @@ func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverag
 	lacksData := len(c.Missing) > 0 || len(c.Lost) > 0
 	found := r.checker.Narrow(c, &o.whole, &from.replicas, from.replyTo(operation))
 	o.outcome.Coarse = o.outcome.Coarse || found.Coarse
-	if o.isShared {
+	if o.ofShare {
 		hideTargets(c)
 	}
 	reply := from.delivered()

@@ -2,9 +2,12 @@ package fleet
 
 import (
 	"context"
+	"maps"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -60,9 +63,10 @@ func (s *Scoped) scopeToShare(ctx context.Context, o eval.Operation, share query
 	}
 	subjects := o.Subjects()
 	o.Sources = subjects.Sources
-	op := &seriesOperation{isShared: true}
+	op := &seriesOperation{ofShare: true}
 	op.grant = grant
 	op.selection = seriesSelection(&o, subjects, s.fleet.Resolution)
+	query.CallerOf(ctx).NoteShare(share.Namespace)
 	op.noteLeftOut(grant)
 	if err := s.fleet.prepareSeries(ctx, op, o, operations); err != nil {
 		return nil, err
@@ -94,10 +98,12 @@ func outcomeOf(parts []*seriesOperation) eval.Outcome {
 	}
 	var covered coverage.Union
 	var all origins
+	united.Disabled = map[string]map[labelled.Source]period.Set{}
 	for _, part := range parts {
 		covered.Add(&part.outcome.Coverage)
 		all.merge(&part.origins)
 		united.Holes = united.Holes.Union(part.outcome.Holes)
+		maps.Copy(united.Disabled, part.outcome.Disabled) // The parts have the same source and period, but other nodes.
 		united.Coarse = united.Coarse || part.outcome.Coarse
 	}
 	united.Coverage = covered.Coverage()

@@ -62,6 +62,8 @@ type Caller struct {
 	nodes   *bool                 // nil until reviewed
 	pods    map[string]Namespaces // by the reviewed namespace
 	leftOut []string
+	// exporters has the namespaces of [Caller.NoteShare].
+	exporters []string
 	// failed is the first error of the rights, which are not queried again. The request
 	// therefore fails as a whole, even if one part of it ignores the error.
 	failed error
@@ -151,7 +153,7 @@ func (c *Caller) SeesPods(ctx context.Context, namespace string) (Namespaces, er
 	}
 	switch {
 	case namespace != "" && !seen.Has(namespace):
-		c.note(fmt.Sprintf("namespace %q is not yours to see", namespace))
+		c.note(hiddenNote(namespace))
 	case seen.Unbound > 0 && !seen.Any(namespace):
 		c.note("no namespace is yours to see; " + notReviewed)
 	case seen.Unbound > 0:
@@ -232,6 +234,22 @@ func (c *Caller) note(text string) {
 	}
 }
 
+func hiddenNote(namespace string) string {
+	return fmt.Sprintf("namespace %q is not yours to see", namespace)
+}
+
+// NoteShare records that the caller reads a [Share] of a namespace. That changes any note about this namespace in [Caller.LeftOut].
+func (c *Caller) NoteShare(namespace string) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Contains(c.exporters, namespace) {
+		c.exporters = append(c.exporters, namespace)
+	}
+}
+
 // LeftOut returns human-readable notes about the data withheld from the caller so far.
 func (c *Caller) LeftOut() []string {
 	if c == nil {
@@ -239,5 +257,11 @@ func (c *Caller) LeftOut() []string {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.leftOut)
+	notes := slices.Clone(c.leftOut)
+	for _, namespace := range c.exporters {
+		if i := slices.Index(notes, hiddenNote(namespace)); i >= 0 {
+			notes[i] = fmt.Sprintf("you see only the shared series of namespace %q", namespace)
+		}
+	}
+	return notes
 }

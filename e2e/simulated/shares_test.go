@@ -163,6 +163,7 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 				t.Errorf("%q gets the alerts %v, want one", reader, got)
 			}
 		}
+		testOnlyShopSeesItsRules(c)
 		c.wantCustom("shop/namespaces/shop/aws_depth", "Namespace 7")
 		c.wantCustom("shop/namespaces/shop/aws_depth queue=salaries", "error: .*")
 		c.wantCustom("shop/ingresses.networking.k8s.io/web/ingress_requests", "Ingress 4")
@@ -177,6 +178,24 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 		c.wait(time.Minute)
 		c.wantCustom("shop/namespaces/shop/aws_depth", "error: .* a target that reports on this namespace is down")
 	}, rules)
+}
+
+// The bank reads the same share as shop, but nothing that the rules of shop derive from it.
+func testOnlyShopSeesItsRules(c *churn) {
+	for _, request := range []struct{ path, query, derived string }{
+		{path: "/api/v1/alerts", derived: "Busy"},
+		{path: "/api/v1/rules", derived: "Busy"},
+		{path: instantPath, query: `ALERTS`, derived: "Busy"},
+		{path: instantPath, query: `ingress:rate`, derived: `"web"`},
+		{path: instantPath, query: `{__name__=~"ingress:.+", namespace="shop"}`, derived: `"web"`},
+	} {
+		for reader, want := range map[string]bool{"shop": true, "bank": false} {
+			got := c.getAs(reader, request.path, url.Values{"query": {request.query}})
+			if strings.Contains(got, request.derived) != want {
+				c.t.Errorf("%s finds %s by %s %s: want %t in %.600s", reader, request.derived, request.path, request.query, want, got)
+			}
+		}
+	}
 }
 
 func TestMissingSharedTarget(t *testing.T) {

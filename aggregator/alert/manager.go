@@ -116,7 +116,7 @@ type scheduled struct {
 	tracker
 	// needs is nil if the rule is not loaded. Its rule and group are then those of its last version, or empty.
 	needs *needs
-	// selectors are those of its last analysis, which outlast the wait for the next.
+	// selectors come from the rule's last analysis, and outlast the wait for the next.
 	selectors []*checkedSelector
 	// status lacks the alerts.
 	status RuleStatus

@@ -34,8 +34,8 @@ type checkedSelector struct {
 	pause time.Duration
 }
 
-// checkedSelectorsOf returns the selectors that are worth checking. It omits those of Rollcall's own metrics that all nodes
-// would have to list.
+// checkedSelectorsOf returns the selectors that are worth checking. It omits a selector of Rollcall's own metrics
+// that all nodes would have to list.
 func checkedSelectorsOf(namespace string, selectors []model.Matchers) (all []*checkedSelector) {
 	seen := map[string]bool{}
 	for _, ms := range selectors {

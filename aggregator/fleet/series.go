@@ -94,7 +94,7 @@ type seriesOperation struct {
 	// Either merger or survey receives the records. The other is nil.
 	merger *eval.Merger
 	survey *routing.Survey
-	// ofShare is set if the scope is that of a [query.Share], and not the caller's own.
+	// ofShare is set if the scope comes from a [query.Share], and not from the caller's rights.
 	ofShare bool
 	// parts has all operations of its merger, if there are several.
 	parts []*seriesOperation

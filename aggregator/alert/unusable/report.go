@@ -38,7 +38,7 @@ type report struct {
 	reported map[state.Ref]finding
 	// undecided has the objects that have no series, but may be unusable.
 	undecided map[state.Ref]bool
-	// outdated is set if the last check had no current objects. The other fields are then those of an earlier check.
+	// outdated is set if the last check had no current objects. The other fields then describe an earlier check.
 	outdated bool
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// isReplaced reports whether a monitor, given its name and labels, is that of a program which Rollcall replaces or does not need.
+// isReplaced reports whether a monitor, given its name and labels, scrapes a program that Rollcall replaces or does not need.
 // trusted is set if its namespace is trusted. Rollcall then scrapes node_exporter.
 func isReplaced(name string, labels map[string]string, trusted bool) bool {
 	program := labels["app.kubernetes.io/name"]

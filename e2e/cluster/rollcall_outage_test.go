@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -37,6 +38,7 @@ func (d *drill) outage() {
 	if err != nil {
 		d.Fatal(err)
 	}
+	d.awaitEmptyOutbox(both)
 
 	stopped := time.Now()
 	d.c.StopAPIServer()
@@ -70,6 +72,29 @@ func (d *drill) outage() {
 	}
 	d.pass(killInterval) // A wrong message would arrive in this time.
 	d.checkMessagesOfOutage()
+}
+
+// awaitEmptyOutbox waits until some aggregators have read that all messages are sent. Each would otherwise repeat the last message
+// in the outage.
+func (d *drill) awaitEmptyOutbox(at []corev1.Pod) {
+	d.Helper()
+	type destination struct{ Waiting int }
+	for _, p := range at {
+		d.eventually(p.Name+" has no waiting message", func(context.Context) error {
+			body, err := d.debug(p, "/debug/notifications")
+			if err != nil {
+				return err
+			}
+			var page struct{ Destinations []destination }
+			if err := json.Unmarshal([]byte(body), &page); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(page.Destinations, func(to destination) bool { return to.Waiting > 0 }) {
+				return errors.New(body)
+			}
+			return nil
+		})
+	}
 }
 
 func (d *drill) setLoad(p corev1.Pod, load int) {

@@ -16,7 +16,8 @@ const (
 	// maxConflicts bounds those retries. Each conflict means that another aggregator made progress.
 	maxConflicts = 5
 	// aloneAfter is how long the store may fail before an aggregator sends without it. An outage of the
-	// API server is when alerts matter most, so duplicates are better than silence.
+	// API server is when alerts matter most, so duplicates are better than silence. They include a message that another
+	// aggregator has sent in the last seconds before the outage. If its alert has ended since, the end follows at once.
 	aloneAfter = time.Minute
 	// rejoinEvery is how often an aggregator without other work tries a store that fails. Its ledger should be
 	// stored before a new aggregator acts on the one from before the outage.

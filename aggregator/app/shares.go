@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -14,8 +15,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// shareWithLabel matches "SELECTOR by LABEL".
-var shareWithLabel = regexp.MustCompile(`(?s)^(.*\})\s*by\s+(\w+)\s*$`)
+// shareWithLabel matches "SELECTOR by LABEL", and "SELECTOR by (LABEL)" as in PromQL.
+var shareWithLabel = regexp.MustCompile(`(?s)^(.*\})\s*by(?:\s+(\w+)|\s*\(\s*(\w+)\s*\))\s*$`)
 
 // shares parses the values of --scrape-share.
 func (c *Config) shares() (all query.Shares, _ error) {
@@ -33,7 +34,7 @@ func (c *Config) shares() (all query.Shares, _ error) {
 func parseShare(text string, served []string) (share query.Share, err error) {
 	if parts := shareWithLabel.FindStringSubmatch(text); parts != nil {
 		text = parts[1]
-		share.ReaderLabel = parts[2]
+		share.ReaderLabel = cmp.Or(parts[2], parts[3])
 	}
 	share.Matchers, err = expression.NewParser().ParseMetricSelector(text)
 	if err != nil {

@@ -29,7 +29,7 @@ const (
 	kept verdict = iota
 	// renamed is like kept, for a series whose label namespace was replaced.
 	renamed
-	// dropped is the result of a rule of the monitor.
+	// dropped is the result of a rule of the monitor, or of [labeler.isOfExporterProcess].
 	dropped
 	// refused means that the series has a name or a job of Rollcall's own.
 	refused
@@ -52,7 +52,7 @@ func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels
 	if err != nil {
 		return exposed, dropped, overLimit(whyRelabelling, "%v", err)
 	}
-	if !keep {
+	if !keep || l.isOfExporterProcess(b.Get(model.NameLabel)) {
 		return exposed, dropped, nil
 	}
 	result := kept
@@ -103,6 +103,15 @@ func forceNamespace(b *labels.Builder, namespace string) verdict {
 	}
 	export(b, labels.Label{Name: model.NamespaceLabel, Value: other})
 	return renamed
+}
+
+// isOfExporterProcess reports whether a metric describes the process of a node_exporter pod that has the labels of its node.
+// A target without a namespace may have series of any namespace. So each tenant's query of these common metrics would go
+// to all nodes, and be incomplete while any agent is down.
+func (l *labeler) isOfExporterProcess(name string) bool {
+	isCommon := strings.HasPrefix(name, "go_") || strings.HasPrefix(name, "process_") || strings.HasPrefix(name, "promhttp_")
+	own := l.target.Labels
+	return isCommon && l.target.HasPod() && !own.Has(model.NamespaceLabel) && own.Get(targets.JobLabel) == targets.NodeExporter
 }
 
 func (l *labeler) isReserved(series labels.Labels) bool {

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -57,4 +58,33 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "ok inactive: no target has reported node_zfs_zpool_state"})
 		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")
 	}, readLoads, evaluating(t, rules))
+}
+
+func TestKeptNodeExporterHasTheLabelsOfItsNode(t *testing.T) {
+	t.Parallel()
+	const (
+		endpoint = `{"port": "http", "relabelings": [{"targetLabel": "job", "replacement": "node-exporter"}]}`
+		spec     = `{%s "podMetricsEndpoints": [` + endpoint + `]}`
+	)
+	withScraping(t, func(c *churn) {
+		exporter := c.deploy("node-1", trustedNamespace, "exporter")
+		exporter.serves(fixed("node_reboot_required 1\ngo_goroutines 7\n"))
+		c.edit(exporter.pod, func(pod *core.Pod) { pod.Spec.Containers[0].Image = "prometheus/node-exporter:v1" })
+		c.monitor(trustedNamespace, "exporter", fmt.Sprintf(spec, ""))
+		c.deploy("node-2", "shop", "web-0").serves(fixed("go_goroutines 3\n"))
+		c.advance(300)
+		c.wantValue(`node_reboot_required and node_load1`, 290, "1")
+		c.wantValue(`node_reboot_required unless node_load1`, 290, "")
+		c.wantValue(`up{job="node-exporter", kubernetes_node="node-1"}`, 290, "1")
+		c.wantValue(`sum(go_goroutines)`, 290, "3")
+		if got, _ := c.queryAs("shop", `node_reboot_required`, 290); len(got) > 0 {
+			t.Errorf("a tenant reads %v", got)
+		}
+
+		c.log("its monitor is refused")
+		c.monitor(trustedNamespace, "exporter", fmt.Sprintf(spec, `"scrapeClass": "default",`))
+		c.advance(400)
+		c.wantRefusal("refuses the PodMonitor", `node_reboot_required`, 400)
+		c.wantValue(`sum(go_goroutines{namespace="shop"})`, 400, "3")
+	}, readLoads)
 }

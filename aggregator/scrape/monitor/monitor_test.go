@@ -306,6 +306,8 @@ func TestInstanceOfNodeExporterIsItsNode(t *testing.T) {
 	for name, c := range map[string]struct{ image, job, endpoint, want string }{
 		"its image":         {"node-exporter:1", "sensors", `{port: metrics}`, `instance="node-1"`},
 		"its job":           {"custom:1", "node-exporter", `{port: metrics}`, `instance="node-1"`},
+		"the node's labels": {"custom:1", "node-exporter", `{port: metrics}`, `{instance="node-1", job="node-exporter", kubernetes_node="node-1", node="node-1"}`},
+		"a second port":     {"custom:1", "node-exporter", `{port: metrics}, {port: web}`, `endpoint="web"`},
 		"another container": {"node-exporter:1", "sensors", `{port: web}`, `instance="10.0.0.1:8080"`},
 		"relabelled":        {"node-exporter:1", "sensors", `{port: metrics, relabelings: [{sourceLabels: [__address__], targetLabel: instance}]}`, `instance="10.0.0.1:9090"`},
 	} {

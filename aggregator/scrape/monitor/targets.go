@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/strutil"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -113,12 +114,32 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 			}
 		}
 	}
+	labelAsNode(pod, all)
 	// A monitor often selects a second Service of the pod, which lacks the port.
 	scraped := map[*Pool]bool{}
 	for _, r := range all {
 		scraped[r.Pool] = scraped[r.Pool] || r.Target != nil
 	}
 	return slices.DeleteFunc(all, func(r Result) bool { return r.NoPort && scraped[r.Pool] })
+}
+
+// labelAsNode gives a pod's node_exporter the labels of Rollcall's own series of the node, so that rules can match the two
+// without "on". It changes only the first such target, because the series of a second would collide with it. No confined
+// target has that job.
+func labelAsNode(pod *Pod, all []Result) {
+	i := slices.IndexFunc(all, func(r Result) bool {
+		t := r.Target
+		return t != nil && t.Labels.Get(targets.JobLabel) == targets.NodeExporter && t.Labels.Get(prommodel.InstanceLabel) == pod.Node
+	})
+	if i < 0 {
+		return
+	}
+	b := labels.NewBuilder(all[i].Target.Labels)
+	b.Del(model.NamespaceLabel, model.PodLabel, model.ContainerLabel, "service", "endpoint")
+	b.Set(model.NodeLabel, pod.Node)
+	b.Set(summary.ExporterNodeLabel, pod.Node)
+	all[i].Target.Labels = b.Labels()
+	all[i] = all[i].validated()
 }
 
 // Repeats reports whether a result has the same target as another.

@@ -60,6 +60,65 @@ func TestRefusedMonitorIsMissingOnlyWhereItMayMatter(t *testing.T) {
 	})
 }
 
+func TestTypoInAScrapedMonitorMakesItsResultsIncomplete(t *testing.T) {
+	t.Parallel()
+	const (
+		spec    = `{"selector": {"matchLabels": {"app": %q}}, "podMetricsEndpoints": [{%s "port": "http"}]}`
+		typo    = `[{"action": "replace", "regex": "(", "targetLabel": "x"}],`
+		refusal = "refuses the PodMonitor shop/web"
+	)
+	for name, broken := range map[string]string{
+		"relabelings":       fmt.Sprintf(spec, "web", `"relabelings": `+typo),
+		"metricRelabelings": fmt.Sprintf(spec, "web", `"metricRelabelings": `+typo),
+		"scheme":            fmt.Sprintf(spec, "web", `"scheme": "ftp",`),
+		"selector":          fmt.Sprintf(spec, "web!", ""),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withScraping(t, func(c *churn) {
+				c.monitor("shop", "web", monitorOfApp("web", ""))
+				c.monitor("shop", "cart", monitorOfApp("cart", ""))
+				c.deployApp("node-1", "web", "queue 20\n")
+				c.deployApp("node-2", "cart", "queue 10\nitems 1\n")
+				c.advance(300)
+				check := func() {
+					c.wantValue(`sum(queue)`, 290, "30")
+					for _, query := range []string{`queue{job="shop/web"}`, `up{job="shop/web"}`, `queue`} {
+						c.wantRefusal(refusal, "sum("+query+")", 400)
+					}
+					for query, want := range map[string]string{`items`: "1", `queue{job="shop/cart"}`: "10", `queue{namespace="bank"}`: ""} {
+						c.wantValue("sum("+query+")", 400, want)
+					}
+				}
+				c.monitor("shop", "web", broken)
+				c.advance(410)
+				check()
+
+				c.log("the monitor is repaired")
+				c.monitor("shop", "web", monitorOfApp("web", ""))
+				c.advance(500)
+				check()
+				c.wantValue(`sum(queue)`, 500, "30")
+			})
+		})
+	}
+}
+
+func TestEndedTargetDoesNotAccountForARefusedMonitor(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.monitor("shop", "web", monitorOfApp("web", ""))
+		c.deployApp("node-1", "web", "queue 20\n")
+		c.advance(300)
+		// A monitor with a new name has no valid version.
+		c.monitor("shop", "web", monitorOfApp("none", ""))
+		c.monitor("shop", "renamed", monitorOfApp("web!", ""))
+		c.advance(410)
+		c.wantValue(`sum(queue)`, 290, "20")
+		c.wantRefusal("refuses the PodMonitor shop/renamed", `sum(queue{job="shop/web"})`, 400)
+		c.wantValue(`sum(queue{namespace="bank"})`, 400, "")
+	})
+}
+
 func (a *aggregator) isReady() bool {
 	w := httptest.NewRecorder()
 	a.ServeHTTP(w, httptest.NewRequestWithContext(a.fleet.t.Context(), http.MethodGet, "/readyz", nil))

@@ -90,6 +90,8 @@ type namespace struct {
 	// guesses has the guess of each monitor with a refusal, which may be nil. guessBindings is like bindings for the guesses.
 	guesses       map[*monitor.Monitor]*monitor.Monitor
 	guessBindings []monitor.Binding
+	// lastValid has the last version without a refusal of each object that had one. Only the evaluation uses it.
+	lastValid map[objectKey]*monitor.Object
 
 	// These mark the work that remains.
 	objectsChanged, bindingsChanged, externalsChanged bool

@@ -167,7 +167,7 @@ func (d *Discovery) parseMonitors(ns *namespace) {
 		weight += o.weight
 		monitors = append(monitors, o.parsed)
 	}
-	guesses := d.guessesOf(objects, monitors)
+	guesses := d.guessesOf(ns, objects, monitors)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -16,12 +16,17 @@ import (
 
 // guessesOf returns the result of [monitor.Monitor.Guess] for each of a namespace's monitors that has a refusal. monitors has
 // the monitor of each object. The guesses have a limit of their own, so that they displace no monitor.
-func (d *Discovery) guessesOf(objects []*object, monitors []*monitor.Monitor) map[*monitor.Monitor]*monitor.Monitor {
+// It updates ns.lastValid.
+func (d *Discovery) guessesOf(ns *namespace, objects []*object, monitors []*monitor.Monitor) map[*monitor.Monitor]*monitor.Monitor {
 	guesses := map[*monitor.Monitor]*monitor.Monitor{}
+	earlier := ns.lastValid
+	ns.lastValid = map[objectKey]*monitor.Object{}
 	weight := 0
 	for i, o := range objects {
 		m := monitors[i]
+		key := objectKey{o.Kind, o.Name}
 		if m.Refusal() == nil {
+			ns.lastValid[key] = o.Object
 			continue
 		}
 		fits := d.cfg.Trusts(o.Namespace) || (i < maxMonitors && weight <= maxWeight)
@@ -30,8 +35,12 @@ func (d *Discovery) guessesOf(objects []*object, monitors []*monitor.Monitor) ma
 			o.guess = nil
 			o.isGuessed = false
 		case !o.isGuessed:
-			o.guess = m.Guess(&d.cfg.Config, o.Object)
+			o.guess = m.Guess(&d.cfg.Config, o.Object, earlier[key])
 			o.isGuessed = true
+		}
+		if valid := earlier[key]; valid != nil && fits {
+			ns.lastValid[key] = valid
+			weight += len(valid.Spec)
 		}
 		if o.guess != nil {
 			weight += o.guess.Weight

@@ -44,10 +44,17 @@ func TestTargetsOfRefusedMonitorsAreGuessed(t *testing.T) {
 		"an unsupported specification": {ofSpec: class, want: both},
 		"an unsupported endpoint":      {ofEndpoint: `"oauth2": {"tokenUrl": "x"},`, want: both},
 		"too many targets":             {ofSpec: `"targetLimit": 1,`, want: both},
-		"invalid relabelings":          {ofEndpoint: `"relabelings": [{"action": "none"}],`, want: `{namespace="shop"}`},
-		"its relabelings drop all":     {ofSpec: class, ofEndpoint: `"relabelings": [{"action": "drop"}],`},
-		"a replaced monitor":           {ofSpec: class, change: func(o *monitor.Object, _ []*monitor.Pod) { o.Replaced = true }},
-		"one pod is refused":           {change: func(_ *monitor.Object, pods []*monitor.Pod) { pods[0].HostNetwork = true }},
+		"invalid relabelings":          {ofEndpoint: `"relabelings": [{"action": "none"}],`, want: both},
+		"invalid metricRelabelings":    {ofEndpoint: `"metricRelabelings": [{"regex": "(", "targetLabel": "x"}],`, want: both},
+		"an invalid scheme":            {ofEndpoint: `"scheme": "ftp",`, want: both},
+		"an invalid rule for the job": {
+			ofEndpoint: `"relabelings": [{"regex": "(", "targetLabel": "job"}],`, want: `{namespace="shop", pod="a"} {namespace="shop", pod="b"}`,
+		},
+		"a valid rule beside an invalid one": {ofEndpoint: `"relabelings": [{"action": "none"}, {"action": "drop"}],`},
+		"relabelings that are no list":       {ofEndpoint: `"relabelings": 1,`, want: `{namespace="shop"}`},
+		"its relabelings drop all":           {ofSpec: class, ofEndpoint: `"relabelings": [{"action": "drop"}],`},
+		"a replaced monitor":                 {ofSpec: class, change: func(o *monitor.Object, _ []*monitor.Pod) { o.Replaced = true }},
+		"one pod is refused":                 {change: func(_ *monitor.Object, pods []*monitor.Pod) { pods[0].HostNetwork = true }},
 		"all pods are refused": {want: `{namespace="shop", pod="a"} {namespace="shop", pod="b"}`, change: func(_ *monitor.Object, pods []*monitor.Pod) {
 			pods[0].HostNetwork = true
 			pods[1].HostNetwork = true

@@ -72,6 +72,9 @@ func (p *Pool) set(of *commonSpec, e *endpointSpec) error {
 	}
 	p.setPort(e)
 	p.scheme = strings.ToLower(cmp.Or(e.Scheme, "http"))
+	if p.scheme != "http" && p.scheme != "https" {
+		return fmt.Errorf("the scheme %.32q is neither http nor https", e.Scheme)
+	}
 	p.path = cmp.Or(e.Path, "/metrics")
 	p.params = e.Params
 	p.settings = targets.Pool{

@@ -3,9 +3,12 @@ package monitor
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
+	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -52,10 +55,60 @@ func (m *Monitor) Refusal() error {
 
 // Guess returns a monitor whose targets are those that the refused endpoints of m would have. It reads only the fields
 // that choose targets, so the targets must not be scraped. It returns nil if those fields do not show the targets.
-func (m *Monitor) Guess(cfg *Config, o *Object) *Monitor {
+//
+// lastValid is the last version of o without a refusal, or nil. It stands in for o if those fields are invalid. After
+// a restart it is unknown, so the last resort is o without its invalid relabelings.
+func (m *Monitor) Guess(cfg *Config, o, lastValid *Object) *Monitor {
+	if guess := m.guessFrom(cfg, o, nil); guess != nil {
+		return guess
+	}
+	if lastValid != nil {
+		if guess := m.guessFrom(cfg, lastValid, nil); guess != nil && len(guess.Pools) > 0 {
+			return guess
+		}
+	}
+	// All rules share one monitor's limits on patterns.
+	scratch := &Pool{Monitor: &Monitor{trusted: cfg.Trusts(o.Namespace)}}
+	return m.guessFrom(cfg, o, func(e *guessEndpoint) {
+		e.Relabelings = scratch.validRules(e.Relabelings)
+		e.MetricRelabelings = scratch.validRules(e.MetricRelabelings)
+	})
+}
+
+// validRules returns a list of rules without the invalid ones. The label that such a rule sets is unknown, so it is
+// cleared: a target without a label can match any value. It overwrites the pool's rules.
+func (p *Pool) validRules(list json.RawMessage) json.RawMessage {
+	var all, valid []targets.Rule
+	if err := json.Unmarshal(list, &all); err != nil {
+		return list
+	}
+	for _, rule := range all {
+		label := rule.TargetLabel
+		isPublic := prommodel.LegacyValidation.IsValidLabelName(label) && !strings.HasPrefix(label, prommodel.ReservedLabelPrefix)
+		switch {
+		case p.setRules([]targets.Rule{rule}, nil) == nil:
+			valid = append(valid, rule)
+		case isPublic && label != model.NamespaceLabel:
+			valid = append(valid, targets.Rule{TargetLabel: label, Replacement: new("")})
+		}
+	}
+	text, _ := json.Marshal(valid) // It was decoded from JSON.
+	return text
+}
+
+// guessFrom is like [Monitor.Guess] for one version of the object. repair may be nil, and otherwise changes each endpoint.
+func (m *Monitor) guessFrom(cfg *Config, o *Object, repair func(*guessEndpoint)) *Monitor {
 	var s guessSpec
 	if err := json.Unmarshal([]byte(o.Spec), &s); err != nil {
 		return nil
+	}
+	if repair != nil {
+		repair(&s.guessEndpoint)
+		for _, endpoints := range [][]guessEndpoint{s.Endpoints, s.PodMetricsEndpoints} {
+			for i := range endpoints {
+				repair(&endpoints[i])
+			}
+		}
 	}
 	reduced := *o
 	text, _ := json.Marshal(s) // It was decoded from JSON.

@@ -40,15 +40,27 @@ func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.
 	return m, nil
 }
 
-// IsServed reports whether a recent target that an operation may select has served its metric.
+// IsServed reports whether a recent target that an operation may select has served its metric. A target that
+// has ended before the operation's end does not count, because the refusal of its monitor may have ended it.
 func (r *Router) IsServed(ctx context.Context, o *eval.Operation) bool {
 	s := r.newSelector(o)
 	groups, _ := r.cfg.Groups.All()
+	end := min(o.End/1000, time.Now().Unix())
 	for i := 0; i < len(groups) && ctx.Err() == nil; i++ {
 		g := &groups[i]
 		namespace := g.Labels.Get(model.NamespaceLabel)
 		job := g.Labels.Get(targets.JobLabel)
-		if s.chanceOf(g) == likely && job != "" && s.jobs.IsKnown(namespace, job, g.Pod) {
+		if s.chanceOf(g) == likely && job != "" && s.jobs.IsKnown(namespace, job, g.Pod) && r.outlasts(g, end) {
+			return true
+		}
+	}
+	return false
+}
+
+// outlasts reports whether any target of a group has not ended by some time, in Unix seconds.
+func (r *Router) outlasts(g *history.Group, second int64) bool {
+	for _, p := range r.cfg.Groups.NodesOf(g) {
+		if p.To > second {
 			return true
 		}
 	}

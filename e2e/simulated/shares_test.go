@@ -287,3 +287,22 @@ func TestReasonOfAMissedSharedTargetIsHidden(t *testing.T) {
 		}
 	})
 }
+
+func TestTypoInASharedMonitorWarnsTeamsAndHoldsAlerts(t *testing.T) {
+	t.Parallel()
+	const broken = `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true, "relabelings": [{"regex": "(", "targetLabel": "x"}]}]}`
+	withShares(t, func(c *churn, _ *application) {
+		c.advance(300)
+		c.monitor("platform", "all", broken)
+		c.advance(500)
+		if got, warnings := c.queryAs("shop", `sum(aws_depth)`, 490); warnings == "" {
+			t.Errorf("the shared series are %v without a warning", got)
+		}
+		if got, warnings := c.queryAs("shop", `sum(aws_limit)`, 490); len(got) != 1 || warnings != "" {
+			t.Errorf("the team's own series are %v with %q", got, warnings)
+		}
+		if got, _ := c.queryAs("", `ALERTS{alertname="Deep", alertstate="firing"}`, 490); len(got) != 1 {
+			t.Errorf("the firing alerts are %v, want one", got)
+		}
+	}, evaluating(t, `{alert: Deep, expr: 'aws_depth{queue="salaries"} > 50'}`))
+}

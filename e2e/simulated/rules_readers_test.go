@@ -169,6 +169,7 @@ func (c *churn) editMixedRules(p *promtoolTest, teams []string) []mixedSeries {
 func TestMixedRulesEqualToPrometheus_Slow(t *testing.T) {
 	promtool := promtoolOf(t)
 	t.Parallel()
+	const onlyForNodeViewers = "a trusted recording rule gives its series no label namespace, so only users who may see nodes get them"
 	teams := []string{"bank", "blog"}
 	for seed := range uint64(3) {
 		p := &promtoolTest{interval: prommodel.Duration(time.Minute)}
@@ -197,6 +198,10 @@ func TestMixedRulesEqualToPrometheus_Slow(t *testing.T) {
 					form := []string{"round(1e4 * %s + 0.123)", "round(1e4 * sum_over_time(%s[3m]) + 0.123)"}[c.random.IntN(2)]
 					second := 450 + c.random.Int64N(200)
 					result, warnings := c.queryAs(reader, fmt.Sprintf(form, s.name), second)
+					isOfCluster := reader != "" && s.team == "" && len(result) == 0
+					if isOfCluster && warnings == onlyForNodeViewers {
+						warnings = ""
+					}
 					if warnings != "" {
 						t.Errorf("%s for %q has the warnings %s", s.name, reader, warnings)
 					}

@@ -135,6 +135,8 @@ type RuleStatus struct {
 	Hints string
 	// State is the most advanced state of Alerts.
 	State State
+	// PartialState is set if the caller could not see some alerts of the rule. It does not reveal whether there are any.
+	PartialState bool
 	// Alerts holds the pending and firing alerts, sorted by labels.
 	Alerts []Alert
 	// Evaluated is the time of the last evaluation, or zero.

@@ -285,7 +285,8 @@ func (m *Manager) finish(j job, err error) {
 	before := j.status.Health
 	j.setStatus(OK)
 	if err == nil {
-		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(j.needs.probes))
+		probes := j.needs.unexplainedProbes(m.env.Evaluator.Scraped(), j.group.Namespace)
+		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(probes))
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()

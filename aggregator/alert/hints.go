@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -22,7 +23,7 @@ func (n *needs) hints(c Catalogue, namespace string) string {
 		unreachable = n.unreachable.Warning()
 	}
 	scraped := c.Scraped()
-	return joinNonEmpty("; ", unreachable, n.unreportedHint(scraped, namespace), n.machinesHint(scraped), n.mismatchHint(), n.retentionHint(c))
+	return joinNonEmpty("; ", unreachable, n.unmatched, n.unreportedHint(scraped, namespace), n.machinesHint(scraped), n.mismatchHint(), n.retentionHint(c))
 }
 
 // caveat returns the note for the alerts of a rule if a limit of Rollcall may have caused them, or else "".
@@ -61,13 +62,7 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 	if catalog == nil {
 		return ""
 	}
-	var unreported []string
-	for _, name := range n.scrapable {
-		isPattern := strings.HasPrefix(name, model.NameLabel)
-		if !isPattern && !targets.IsScrapeMetric(name) && !catalog.Has(n.scopeOf(name, namespace), name) {
-			unreported = append(unreported, name)
-		}
-	}
+	unreported := slices.DeleteFunc(n.unreported(catalog, namespace), n.explains)
 	for _, job := range n.unscrapedJobs(catalog) {
 		unreported = append(unreported, "the job "+job)
 	}
@@ -78,7 +73,43 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 	if namespace != "" {
 		hint += " for this namespace"
 	}
+	areCounters := !slices.ContainsFunc(unreported, func(name string) bool { return !isCounter(name) })
+	if areCounters && !n.callsAbsent {
+		hint += " yet; a counter may appear only with its first event"
+	}
 	return hint
+}
+
+// unreported returns the metrics that no target has had recently. catalog may be nil.
+func (n *needs) unreported(catalog promql.Scraped, namespace string) (names []string) {
+	if catalog == nil {
+		return nil
+	}
+	for _, name := range n.scrapable {
+		isPattern := strings.HasPrefix(name, model.NameLabel)
+		if !isPattern && !targets.IsScrapeMetric(name) && !catalog.Has(n.scopeOf(name, namespace), name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// isCounter reports whether a name is that of an application's counter.
+func isCounter(name string) bool {
+	return strings.HasSuffix(name, "_total") && !recording.IsRuleName(name) && !targets.IsReservedPrefix(name)
+}
+
+// unexplainedProbes returns the probes whose lack of series [needs.hints] does not explain. catalog may be nil.
+func (n *needs) unexplainedProbes(catalog promql.Scraped, namespace string) []probe {
+	if len(n.probes) == 0 {
+		return nil
+	}
+	unreported := n.unreported(catalog, namespace)
+	return slices.DeleteFunc(slices.Clone(n.probes), func(p probe) bool {
+		mayAppear := isCounter(p.metric) && !n.callsAbsent
+		needsNoAdvice := p.bare || mayAppear // The prober has searched all namespaces for a bare name.
+		return n.explains(p.metric) || (needsNoAdvice && slices.Contains(unreported, p.metric))
+	})
 }
 
 // scopeOf returns the rule's namespace, or "" if only the trusted rules that it uses read a metric.

@@ -40,6 +40,8 @@ type needs struct {
 	confined []model.Matchers
 	// selectors has the selectors of confined that are checked for mistakes.
 	selectors []*checkedSelector
+	// unmatched is the [recording.UnmatchedWarning] of a trusted rule.
+	unmatched string
 	// jobs lists the parts of the control plane that the rule selects.
 	jobs []string
 	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
@@ -99,6 +101,9 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 		n.back = g.Offset + in.Back
 		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)
 	}
+	if g.Namespace == "" {
+		n.unmatched = unmatchedHint(in.Exprs, records.For(""))
+	}
 	n.histograms = histogramsOf(in.Exprs)
 	n.scraped = in.Foreign
 	n.rewritesLabels = in.Foreign
@@ -114,6 +119,15 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 		}
 	}
 	return n
+}
+
+// unmatchedHint returns the warning about the operations of some expressions that a team's label namespace keeps from matching.
+func unmatchedHint(inputs []recording.Input, records *recording.Set) string {
+	var all []recording.UnmatchedOperation
+	for _, input := range inputs {
+		all = append(all, records.Unmatched(input.Expr)...)
+	}
+	return recording.UnmatchedWarning(all)
 }
 
 // hasTotal reports whether an expression contains a sum or count. If recorded is set, any selector may be one.

@@ -52,6 +52,11 @@ func TestRulesWithUnreachableSeries(t *testing.T) {
 			t.Errorf("a tenant's rule about nodes is %s, with the error %q", r.Health, r.Error)
 		}
 		ofTenant := m.Groups(func(namespace string) bool { return namespace == "shop" })
+		for _, g := range ofTenant {
+			if got := g.Rules[0].PartialState; got != (g.Namespace == "") {
+				t.Errorf("the group %s of the namespace %q has a partial state: %t", g.Name, g.Namespace, got)
+			}
+		}
 		if warning := ofTenant[0].Rules[0].Warnings(); warning != "" {
 			t.Errorf("a tenant sees the warning %q of a file's rule", warning)
 		}

@@ -80,9 +80,13 @@ func (p *prober) mayAppear(probes []probe) bool {
 func (p *prober) hint(probes []probe) string {
 	hidden := p.hidden(probes)
 	var selectors []string
+	var remedy string
 	for _, one := range probes {
 		if f := p.findings[one]; f != nil && !f.answered.IsZero() && !f.own && !slices.Contains(hidden, one) {
 			selectors = append(selectors, "{"+one.matchers+"}")
+			if !one.shared {
+				remedy = trustRemedy
+			}
 		}
 	}
 	if len(selectors) == 0 {
@@ -90,7 +94,7 @@ func (p *prober) hint(probes []probe) string {
 	}
 	slices.Sort(selectors)
 	selectors = slices.Compact(selectors)
-	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + trustRemedy
+	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + remedy
 }
 
 // caveat returns the note for an alert about absent series that its namespace has never had, or else "".

@@ -37,6 +37,9 @@ const (
 	replayTimeout = 30 * time.Second
 )
 
+// BeforeHistory starts the warning of a replayed rule that reaches before the history. The time follows.
+const BeforeHistory = "the rule reaches before the history, which begins at "
+
 // A History runs range queries. [promql.Evaluator] implements it.
 type History interface {
 	Catalogue
@@ -239,7 +242,7 @@ func (r *replay) warn(text string) {
 func (r *replay) warnOf(result *promql.Result) {
 	if since := result.Coverage.KnownSince; since != 0 {
 		begins := time.Unix(since, 0).UTC().Format(time.RFC3339)
-		r.warn("the rule reaches before the history, which begins at " + begins + "; earlier data may be missing")
+		r.warn(BeforeHistory + begins + "; earlier data may be missing")
 	}
 	warnings, _ := promql.Texts(result.Warnings, r.rule.Expr)
 	for _, w := range warnings {

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +29,8 @@ type checkedSelector struct {
 	matchers model.Matchers
 	// namespace is empty for a trusted rule.
 	namespace string
-	hint      string
+	// found is the outcome of the last check that succeeded.
+	found mismatch.Finding
 	// next is the earliest time of the next check, and pause the time since the last one.
 	next  time.Time
 	pause time.Duration
@@ -38,14 +40,20 @@ type checkedSelector struct {
 // that all nodes would have to list.
 func checkedSelectorsOf(namespace string, selectors []model.Matchers) (all []*checkedSelector) {
 	seen := map[string]bool{}
+	var onlyNames []*checkedSelector
 	for _, ms := range selectors {
 		text := ms.Selector("")
 		isNarrow := namespace != "" || ms.Required(model.NamespaceLabel) != "" || catalog.MayBeScraped(ms)
-		if isNarrow && mismatch.Applies(ms) && !seen[text] {
-			seen[text] = true
+		switch {
+		case seen[text]:
+		case isNarrow && mismatch.Applies(ms):
 			all = append(all, &checkedSelector{matchers: ms, namespace: namespace})
+		case ms.Required(model.NameLabel) != "" && catalog.MayBeScraped(ms):
+			onlyNames = append(onlyNames, &checkedSelector{matchers: ms, namespace: namespace})
 		}
+		seen[text] = true
 	}
+	all = append(all, onlyNames...)
 	return all[:min(len(all), maxCheckedSelectors)]
 }
 
@@ -65,13 +73,13 @@ func keepChecks(selectors, earlier []*checkedSelector) {
 func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) {
 	found, err := c.Mismatch(ctx, s.matchers, s.namespace, at)
 	if err == nil {
-		s.hint = found.Hint
+		s.found = found
 	}
 	s.pause = min(maxCheckPause, max(checkEvery, 2*s.pause))
 	switch {
 	case found.Matches:
 		s.pause = maxCheckPause
-	case s.hint != "":
+	case s.found.Hint != "":
 		s.pause = min(s.pause, maxHintPause)
 	}
 	s.next = at.Add(s.pause)
@@ -81,9 +89,17 @@ func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) 
 func (n *needs) mismatchHint() string {
 	var hints []string
 	for _, s := range n.selectors {
-		hints = append(hints, s.hint)
+		hints = append(hints, s.found.Hint)
 	}
 	return joinNonEmpty("; ", hints...)
+}
+
+// explains reports whether [needs.mismatchHint] has the likely reason why the selectors of a metric have no series.
+func (n *needs) explains(metric string) bool {
+	return slices.ContainsFunc(n.selectors, func(s *checkedSelector) bool {
+		isExplained := s.found.HasNearest || (s.found.IsRecorded && s.found.Hint != "")
+		return isExplained && s.matchers.Required(model.NameLabel) == metric
+	})
 }
 
 // checkSelectors checks the selectors of the working rules that have waited longest. Their hints appear with the next evaluation.
@@ -146,6 +162,10 @@ func (r *replay) checkSelectors(ctx context.Context, n *needs, at time.Time) {
 		s.namespace = "" // A replay has the rights of ctx.
 		if ctx.Err() == nil {
 			s.check(ctx, r.history, at)
+		}
+		if s.found.IsRecorded {
+			const text = "the replay lacks %.100s, whose recording rule is loaded in the cluster; add the file of that rule to the check"
+			s.found.Hint = fmt.Sprintf(text, s.matchers.Required(model.NameLabel))
 		}
 	}
 	*r.checkTimeLeft -= time.Since(began)

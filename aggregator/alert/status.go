@@ -122,6 +122,7 @@ func narrow(g GroupStatus, visible Visible) GroupStatus {
 			}
 		}
 		r.setAlerts(alerts)
+		r.PartialState = true
 		if r.Health == Failing || !builtin && r.Error != "" { // An error may quote series of any namespace.
 			r.Error, r.Missing = "only the list of rules for the whole cluster shows the cause", nil
 		}

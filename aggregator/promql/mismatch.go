@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -20,7 +24,7 @@ const mismatchWindow = 10 * time.Minute
 
 var errIncompleteListing = errors.New("the list of labels may be incomplete")
 
-// Mismatch runs [mismatch.Check] on the series shortly before a time. namespace is like [Query.Namespace].
+// Mismatch runs [mismatch.Check] and [mismatch.CheckName] on the series shortly before a time. namespace is like [Query.Namespace].
 func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (found mismatch.Finding, err error) {
 	own := *e
 	if namespace != "" {
@@ -31,11 +35,34 @@ func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace s
 	}
 	opts := Options{Timeout: e.cfg.Timeout, MinShare: AnyShare, Recordings: e.Recordings().For(namespace)}
 	err = own.Do(ctx, opts, func(ctx context.Context, s *Session) (err error) {
-		recent := Period{at.Add(-mismatchWindow).UnixMilli(), at.UnixMilli()}
-		found, err = mismatch.Check(ctx, periodLister{s, recent}, ms)
+		found, err = s.mismatch(ctx, ms, at)
 		return err
 	})
 	return found, err
+}
+
+// mismatch checks the labels of a selector, and then the name of a metric that targets may supply.
+func (s *Session) mismatch(ctx context.Context, ms model.Matchers, at time.Time) (mismatch.Finding, error) {
+	name := ms.Required(model.NameLabel)
+	if recording.IsRuleName(name) && slices.Contains(s.evaluator.resolver.Recordings.Names(), name) {
+		return mismatch.Finding{IsRecorded: true}, nil
+	}
+	if mismatch.Applies(ms) {
+		recent := Period{at.Add(-mismatchWindow).UnixMilli(), at.UnixMilli()}
+		found, err := mismatch.Check(ctx, periodLister{s, recent}, ms)
+		isDecided := found.Matches || found.Hint != ""
+		if err != nil || isDecided {
+			return found, err
+		}
+	}
+	if !catalog.MayBeScraped(ms) {
+		return mismatch.Finding{}, nil
+	}
+	known, err := s.MetadataWithScraped(ctx)
+	if err != nil {
+		return mismatch.Finding{}, err
+	}
+	return mismatch.CheckName(ms, slices.Sorted(maps.Keys(known))), nil
 }
 
 // A periodLister is a [mismatch.Lister] for the series of a period.

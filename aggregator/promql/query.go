@@ -122,6 +122,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if err != nil {
 		return nil, err
 	}
+	ofUnmatched, err := s.matchRecorded(ctx, expr)
+	if err != nil {
+		return nil, err
+	}
 	infos := ratesOfGauges(expr) // before the planner modifies expr
 	if err := limits.CheckSubqueries(expr, end.Sub(start).Seconds(), e.cfg.Resolution, e.cfg.MaxSamples); err != nil {
 		return nil, &InvalidError{err}
@@ -176,6 +180,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		s.lacksBuckets.Store(true)
 	}
 	result.Warnings.Merge(ofNative)
+	result.Warnings.Merge(ofUnmatched)
 	if !isEmpty(result.Value) {
 		result.Warnings.Merge(infos)
 	}

@@ -60,7 +60,32 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 		}
 	}
 	if len(m.Supplied) == m.CountKnown() {
-		covered.Unwatched = append(covered.Unwatched, absent...)
+		covered.Unwatched = append(covered.Unwatched, q.relevantAbsences(m.Matchers, absent)...)
 	}
 	return cmp.Or(ctx.Err(), q.reportMissing(&covered, set))
+}
+
+// relevantAbsences returns the unrecorded periods that concern a selector. As for samples, the time before the history is not missing.
+func (q *querier) relevantAbsences(ms model.Matchers, all []coverage.Absence) (relevant []coverage.Absence) {
+	for _, a := range all {
+		if a.Why == coverage.WhyOnlyInMemory {
+			a.From = max(a.From, q.fleet.KnownSince(a.From))
+		}
+		if a.From < a.To && isAbout(ms, a.Kind) {
+			relevant = append(relevant, a)
+		}
+	}
+	return relevant
+}
+
+// isAbout reports whether a selector that matches the name of a supplied metric is meant for it. A selector without a name,
+// as for the values of the label service, must require the labels of that metric.
+func isAbout(ms model.Matchers, metric string) bool {
+	if len(ms.Only(model.NameLabel)) > 0 {
+		return true
+	}
+	if metric == journal.Alerts || metric == journal.AlertsForState { // They may have any label.
+		return !ms.Match(labels.AlertName, "") || !ms.Match("alertstate", "")
+	}
+	return !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !m.Matches("") && !journal.HasLabel(metric, m.Name) })
 }

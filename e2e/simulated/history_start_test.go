@@ -59,3 +59,17 @@ func TestQueryThatReachesBeforeTheHistory(t *testing.T) {
 		}
 	})
 }
+
+func TestLabelValuesOfYoungClusterAreComplete(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a").serves(func(time.Duration) string { return `calls_total{account="first"} 1` + "\n" })
+		c.advance(300)
+		const path = "/strict/api/v1/label/account/values"
+		c.wantResponse(http.StatusOK, `["first"]}`, path)
+		c.wantResponse(http.StatusOK, `["first"]}`, path, "start", c.at(-3300), "end", c.at(290))
+		c.wantResponse(http.StatusOK, `"result":[]`, strictInstantPath, "query", "rollcall_aggregator_cut_off", "time", c.at(-3300))
+	}, func(c *churn) {
+		c.addRules("shop", ruleGroup{Name: "team", Rules: []ruleSpec{{Alert: "Calls", Expr: "calls_total"}}})
+	})
+}

@@ -48,3 +48,45 @@ func TestRulesNameMistakenSelectors(t *testing.T) {
 		}
 	}, prepare)
 }
+
+func TestNotesOfRulesSeparateMistakesFromNewCounters(t *testing.T) {
+	t.Parallel()
+	prepare := func(c *churn) {
+		c.monitor("blog", "web", `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		c.addRules("shop", ruleGroup{Name: "team", Rules: []ruleSpec{
+			{Record: "job:calls:rate1m", Expr: "sum by (job) (rate(calls_total[1m]))"},
+			{Alert: "Counter", Expr: "rate(panics_total[5m]) > 0"},
+			{Alert: "Metric", Expr: "rate(call_total[5m]) > 0"},
+			{Alert: "Recorded", Expr: "job:calls:rate5m > 0"},
+			{Alert: "Job", Expr: `up{job="shop/wbe"} == 0`},
+			{Alert: "NearOtherTeam", Expr: "secret_total > 0"},
+		}})
+		c.addRules(trustedNamespace, ruleGroup{Name: "platform", Rules: []ruleSpec{
+			{Alert: "Unmatched", Expr: "sum by (job) (calls_total) > job:calls:rate1m"},
+			{Alert: "Matched", Expr: "sum by (job) (calls_total) > ignoring (namespace) job:calls:rate1m"},
+		}})
+	}
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a").serves(func(time.Duration) string { return "calls_total 1\n" })
+		c.deploy("node-2", "blog", "b").serves(func(time.Duration) string { return "secrets_total 1\n" })
+		c.advance(500)
+		c.wantRules(map[string]string{
+			"Counter":       "ok inactive: a counter may appear",
+			"Metric":        `ok inactive: call_total matches no recent series: the nearest metric is "calls_total"`,
+			"Recorded":      `ok inactive: the nearest metric is "job:calls:rate1m"`,
+			"Job":           `ok inactive: the nearest is "shop/web"`,
+			"NearOtherTeam": "ok inactive: a counter may appear",
+			"Unmatched":     "ok inactive: add ignoring (namespace)",
+			"Matched":       "ok firing",
+		})
+		for _, r := range c.all[0].loadedRules() {
+			if strings.Contains(r.Warning, "trustedNamespaces") || strings.Contains(r.Warning, "secrets") {
+				t.Errorf("%s has the warning %s", r.Name, r.Warning)
+			}
+		}
+		const rules = `{groups: [{name: g, rules: [{alert: A, expr: 'job:calls:rate1m > 0'}]}]}`
+		for namespace, want := range map[string]string{"shop": `["the replay lacks job:calls:rate1m`, "blog": "no target has reported"} {
+			c.wantResponse(http.StatusOK, want, "/api/v1/rules/replay", "rules", rules, "namespace", namespace, "start", c.at(300), "end", c.at(480))
+		}
+	}, prepare)
+}

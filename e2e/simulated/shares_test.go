@@ -155,6 +155,11 @@ func TestTeamsUseSharedSeries(t *testing.T) {
 			"NoReader": "err inactive: scrape.shared", "NoReaderThere": "err inactive: scrape.shared", "Excluded": "ok inactive: scrape.shared",
 			"NotYet": "ok inactive: no recent series", "NotYetExported": "ok inactive: no recent series",
 		})
+		for _, r := range c.all[0].loadedRules() {
+			if r.Name == "NotYet" && strings.Contains(r.Warning, "trustedNamespaces") {
+				t.Errorf("a shared metric gets advice on trust: %s", r.Warning)
+			}
+		}
 		for _, reader := range []string{"", "shop"} {
 			if got, _ := c.queryAs(reader, `ingress:rate{namespace="shop"} == 4`, c.second()); len(got) != 1 {
 				t.Errorf("%q gets the recorded series %v, want one", reader, got)

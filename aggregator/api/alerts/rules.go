@@ -85,6 +85,8 @@ type AlertingRule struct {
 	Annotations   labels.Labels `json:"annotations"`
 	Alerts        []Alert       `json:"alerts"`
 
+	// PartialState is set if State and Alerts cover only some namespaces, although the rule may fire for any.
+	PartialState bool `json:"partialState,omitempty"`
 	// Chart is set only on request.
 	Chart *Chart `json:"chart,omitempty"`
 }
@@ -202,7 +204,7 @@ func newRule(s alert.RuleStatus) Rule {
 	if s.Alert != "" {
 		r.Type, r.AlertingRule = Alerting, &AlertingRule{
 			State: s.State, Duration: s.For.Seconds(), KeepFiringFor: s.KeepFiringFor.Seconds(),
-			Annotations: labels.FromMap(s.Annotations), Alerts: newAlerts(s.Alerts),
+			Annotations: labels.FromMap(s.Annotations), Alerts: newAlerts(s.Alerts), PartialState: s.PartialState,
 		}
 	}
 	return r

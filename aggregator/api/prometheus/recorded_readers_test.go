@@ -201,3 +201,42 @@ func testUnloadedRulesAreMissing(t *testing.T) {
 		t.Errorf("remote read: got %d %.300s, want an error", w.Code, w.Body)
 	}
 }
+
+func TestQueriesMatchSeriesOfTeams(t *testing.T) { still(t, testQueriesMatchSeriesOfTeams) }
+
+func testQueriesMatchSeriesOfTeams(t *testing.T) {
+	const (
+		remedy = "ignoring (namespace)"
+		six    = "sum(6 * group(" + workingSet + "))"
+		inShop = `label_replace(vector(6), "namespace", "shop", "", "")`
+	)
+	h := handlerOf(scopedFleet{newFleet(t, 1)}, withRecordings(recording.NewSet([]recording.Rule{
+		{Name: "a:plain", Expr: "vector(2)", Namespace: "shop"},
+		{Name: "a:plain", Expr: "vector(5)", Namespace: "batch"},
+		{Name: "a:kept", Expr: inShop, Namespace: "shop"},
+		{Name: "a:both", Expr: "vector(2)", Namespace: "shop"},
+		{Name: "a:both", Expr: "vector(1)"},
+		{Name: "all:limit", Expr: "vector(8)"},
+		{Name: "all:ratio", Expr: "vector(6) / a:plain or " + inShop},
+	})))
+	shop := within(h, "shop")
+	checkRecorded(t, []recordedCase{
+		{shop, queryPath, six + " / a:plain", `"3"]`, remedy},
+		{shop, queryPath, six + ` / max_over_time(a:plain{namespace="shop"}[5m])`, `"3"]`, remedy},
+		{shop, queryPath, six + " / a:plain / a:plain", `"1.5"]`, remedy},
+		{shop, queryPath, "all:limit / (a:plain * a:plain)", `"2"]`, remedy},
+		{shop, queryPath, "count(a:plain or vector(0))", `"1"]`, remedy},
+		{shop, queryPath, "a:plain unless vector(0)", `"result":[]`, remedy},
+		{shop, queryPath, "a:plain * a:plain", `"namespace":"shop"`, remedy},
+		{shop, queryPath, "a:plain and vector(1)", `"namespace":"shop"`, remedy},
+		{shop, queryPath, inShop + " / sum by (namespace) (a:plain)", `"namespace":"shop"`, remedy},
+		{shop, queryPath, six + " / a:kept", `"result":[]`, remedy},
+		{shop, queryPath, "all:ratio", `"6"]`, "a:plain"},
+		{h, queryPath, six + " / a:plain", remedy, `"value"`},
+		{h, strictQueryPath, six + " / a:plain", remedy, "error"},
+		{h, queryPath, six + ` / ignoring (namespace) a:plain{namespace="shop"}`, `"3"]`, remedy},
+		{h, queryPath, six + " / sum(a:plain)", `"value"`, remedy},
+		{h, queryPath, six + " / a:both", `"6"]`, remedy},
+		{h, queryPath, "a:plain or vector(0)", `"0"]`, remedy},
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -132,7 +133,7 @@ func (r *alertReport) remarks() (lines []string) {
 	note("Cannot be evaluated", failing)
 	note("Not evaluated yet", waiting)
 	note("Evaluated with incomplete data", partial)
-	return append(lines, r.rules.remarks()...)
+	return append(lines, r.rules.loadRemarks()...)
 }
 
 func (r *alertReport) records() [][]string {
@@ -184,6 +185,21 @@ func ruleState(r alerts.Rule) string {
 	return string(r.State)
 }
 
+// mayFireElsewhere reports whether the state of a rule could be more advanced with the alerts that the response omits.
+func mayFireElsewhere(r alerts.Rule) bool {
+	state := alert.State(ruleState(r))
+	isQuiet := state == alert.Inactive || state == alert.Pending
+	return isQuiet && r.PartialState
+}
+
+// shownState is like [ruleState], for a table.
+func shownState(r alerts.Rule) string {
+	if mayFireElsewhere(r) {
+		return ruleState(r) + " here"
+	}
+	return ruleState(r)
+}
+
 func (r *ruleReport) tables() []table {
 	var shared sharedNotes
 	if r.shareNotes {
@@ -205,14 +221,25 @@ func (r *ruleReport) tables() []table {
 				note = ""
 			}
 			t.rows = append(t.rows, []string{
-				rule.Name, ruleState(rule), wait, g.File, g.Name, strings.Join(strings.Fields(rule.Query), " "), see, note,
+				rule.Name, shownState(rule), wait, g.File, g.Name, strings.Join(strings.Fields(rule.Query), " "), see, note,
 			})
 		}
 	}
 	return append([]table{t}, shared.paragraphs...)
 }
 
-func (r *ruleReport) remarks() (lines []string) {
+func (r *ruleReport) remarks() []string {
+	const partial = "The states omit the alerts of other namespaces and of the cluster, for which trusted and built-in rules may fire. " +
+		"With the rights to list nodes and all pods, -A includes them."
+	lines := r.loadRemarks()
+	if slices.ContainsFunc(r.Groups, func(g alerts.Group) bool { return slices.ContainsFunc(g.Rules, mayFireElsewhere) }) {
+		lines = append(lines, partial)
+	}
+	return lines
+}
+
+// loadRemarks describes the rules that are not listed.
+func (r *ruleReport) loadRemarks() (lines []string) {
 	switch {
 	case !r.Enabled:
 		return []string{alertsOff}

@@ -112,3 +112,32 @@ func TestRuleFileOfReplay(t *testing.T) {
 		t.Errorf("got %+v, want %+v", used, all[0])
 	}
 }
+
+// callWithData runs a command against a server that returns the same data for each request.
+func callWithData(t *testing.T, data string, args ...string) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"data":{%s}}`, data)
+	}))
+	defer server.Close()
+	return call(t.Context(), false, append(args, "--server", server.URL)...)
+}
+
+func TestRulesMarkPartialStates(t *testing.T) {
+	const data = `"enabled":true,"groups":[{"name":"g","file":"a.yaml","rules":[
+		{"type":"alerting","name":"Watchdog","state":"inactive","health":"ok","partialState":true},
+		{"type":"alerting","name":"Large","state":"firing","health":"ok","partialState":true},
+		{"type":"alerting","name":"Own","state":"inactive","health":"ok"},
+		{"type":"recording","name":"c:d","health":"ok"}]}]`
+	out := callWithData(t, data, "alerts", "rules", "-n", "monitoring")
+	if strings.Count(out, " here") != 1 || !strings.Contains(out, "inactive here") || !strings.Contains(out, "-A") {
+		t.Errorf("got %s", out)
+	}
+}
+
+func TestCheckNamesTheBeginningOnce(t *testing.T) {
+	const data = `"rules":[{"warnings":["the rule reaches before the history, which begins at 2026-11-21T03:00:00Z; earlier data may be missing"]}]`
+	out := callWithData(t, data, "alerts", "check", "testdata/rules.yaml")
+	if strings.Count(out, "reaches before") != 1 || !strings.Contains(out, "rules reaches before") {
+		t.Errorf("got %s", out)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
@@ -222,7 +223,9 @@ func (r *checkReport) tables() []table {
 			notes = append(notes, "Only the longest alerts are listed.")
 		}
 		for _, w := range one.Warnings {
-			notes = append(notes, "Warning: "+sentence(w))
+			if !strings.HasPrefix(w, alert.BeforeHistory) { // A remark states it once.
+				notes = append(notes, "Warning: "+sentence(w))
+			}
 		}
 		rules.rows = append(rules.rows, []string{one.Name, one.File, strconv.Itoa(one.Fired), lasting(one.Seconds), strconv.Itoa(one.Total), strings.Join(notes, " ")})
 		for _, a := range shown {
@@ -246,6 +249,9 @@ func (r *checkReport) remarks() []string {
 	if len(r.Rules) == 0 && !r.End.IsZero() {
 		lines = append(lines, "Only alerting rules are replayed, and there are none.")
 	}
+	if remark := r.historyRemark(); remark != "" {
+		lines = append(lines, remark)
+	}
 	if r.needsScraping {
 		lines = append(lines, "If Rollcall scrapes the metrics of your applications, add --scrape.")
 	}
@@ -258,6 +264,23 @@ func (r *checkReport) remarks() []string {
 	notes = append(notes, r.leftOut...)
 	slices.Sort(notes)
 	return append(lines, slices.Compact(notes)...)
+}
+
+// historyRemark counts the rules that reach before the history. It is empty if there are none.
+func (r *checkReport) historyRemark() string {
+	count := 0
+	var begins string
+	for _, one := range r.Rules {
+		i := slices.IndexFunc(one.Warnings, func(w string) bool { return strings.HasPrefix(w, alert.BeforeHistory) })
+		if i >= 0 {
+			count++
+			begins = strings.TrimPrefix(one.Warnings[i], alert.BeforeHistory)
+		}
+	}
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The replay of %s reaches before the history, which begins at %s", obs.Count(count, "rule"), sentence(begins))
 }
 
 // records has a row for each listed alert, and for each rule without one.

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/spelling"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -40,6 +41,10 @@ type Finding struct {
 	Matches bool
 	// Hint names the selector and its likely mistake, or is empty.
 	Hint string
+	// HasNearest is set if Hint names what the selector probably means.
+	HasNearest bool
+	// IsRecorded is set if a loaded rule records the metric. The selector is then not examined.
+	IsRecorded bool
 }
 
 // Applies reports whether [Check] can find a mistake in a selector.
@@ -68,8 +73,31 @@ func Check(ctx context.Context, l Lister, ms model.Matchers) (Finding, error) {
 	if err != nil || reason == "" {
 		return Finding{}, err
 	}
-	text := ms.Without(model.NameLabel).Selector(ms.Required(model.NameLabel))
-	return Finding{Hint: fmt.Sprintf("%.300s matches no recent series: %s", text, reason)}, nil
+	return findingOf(ms, reason), nil
+}
+
+// CheckName examines the metric name of a selector. known has the sorted names that the reader may see.
+func CheckName(ms model.Matchers, known []string) Finding {
+	name := ms.Required(model.NameLabel)
+	if slices.Contains(known, name) {
+		return Finding{Matches: len(ms) == 1}
+	}
+	// A scraped metric may still appear, and often resembles others. A recorded metric exists as soon as its rule does.
+	for _, near := range spelling.Nearest(name, known) {
+		areRecorded := recording.IsRuleName(name) && recording.IsRuleName(near)
+		if areRecorded || spelling.IsTypo(name, near) {
+			return findingOf(ms, fmt.Sprintf("the nearest metric is %.200q", near))
+		}
+	}
+	return Finding{}
+}
+
+func findingOf(ms model.Matchers, reason string) Finding {
+	text := ms.Required(model.NameLabel)
+	if len(ms) > 1 {
+		text = ms.Without(model.NameLabel).Selector(text)
+	}
+	return Finding{Hint: fmt.Sprintf("%.300s matches no recent series: %s", text, reason), HasNearest: strings.Contains(reason, "the nearest ")}
 }
 
 // A search looks for the matcher that is mistaken.

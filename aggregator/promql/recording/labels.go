@@ -148,11 +148,10 @@ func (g *graph) labelsOf(node parser.Node) labelSet {
 	case *parser.VectorSelector:
 		return g.labelsOfSelector(x.LabelMatchers)
 	case *parser.AggregateExpr:
-		selectsSeries := slices.Contains([]parser.ItemType{parser.TOPK, parser.BOTTOMK, parser.LIMITK, parser.LIMIT_RATIO}, x.Op)
 		if x.Op == parser.COUNT_VALUES {
 			return labelSet{}
 		}
-		if !selectsSeries && !x.Without {
+		if !selectsSeries(x) && !x.Without {
 			return limitedTo(x.Grouping...)
 		}
 	case *parser.BinaryExpr:

@@ -43,6 +43,7 @@ type Facts struct {
 	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
 	Throttling  []Throttling
 	Growing     []growth.Container
+	Failures    []Failure
 	Regressions []Regression
 	Shortages   []Shortage
 	Alerts      []Firing
@@ -52,7 +53,7 @@ type Facts struct {
 type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
-var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, badRollouts, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
+var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, failingRequests, badRollouts, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
 
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
 // the same problem share an entry.

@@ -24,6 +24,8 @@ const (
 	NodeMissing Type = "node_missing"
 	// CrashLoop means that a container keeps ending and being restarted.
 	CrashLoop Type = "crash_loop"
+	// FailingRequests means that many requests to a workload have failed for some minutes.
+	FailingRequests Type = "failing_requests"
 	// BadRollout means that a recent rollout has clearly raised errors or latency.
 	BadRollout Type = "bad_rollout"
 	// OOMKill means that a container was recently killed for lack of memory.
@@ -50,8 +52,8 @@ const (
 
 // Types lists all types, the worst first.
 var Types = []Type{
-	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, BadRollout, OOMKill, CannotStart, Pending, VolumeFull,
-	NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
+	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, FailingRequests, BadRollout, OOMKill,
+	CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
 }
 
 // A Severity ranks a problem.

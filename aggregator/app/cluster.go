@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -89,6 +90,8 @@ type Connection struct {
 	// ScrapeToken returns the token for the targets that need one.
 	Discovery   *discovery.Discovery
 	ScrapeToken func(context.Context) (targets.Token, error)
+	// Serving describes how workloads receive requests. It is set with Discovery.
+	Serving *serving.Index
 	// Allocatable returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
 	// CheckAPIServer returns an error if the API server does not respond, or is not ready. FailingWatches must be set with

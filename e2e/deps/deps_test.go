@@ -81,7 +81,7 @@ func TestDirection(t *testing.T) {
 // layers lists the folders of the aggregator, from the lowest to the highest.
 var layers = [][]string{
 	{"expression", "hardware", "sharedstate", "silence"},
-	{"changelog", "copies", "direct", "scrape"},
+	{"changelog", "copies", "direct", "scrape", "serving"},
 	{"fleet"},
 	{"kube", "promql"},
 	{"alert", "pki", "sink"},

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/configmap"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/monitors"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
@@ -75,14 +76,16 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		result.Authority = conn.keeper
 	}
 	if watchNodes {
+		var scraped *monitors.PodStore
+		if c.watchesPods() && env.Config.Scrape.Enabled {
+			scraped = conn.connectScraping(&result)
+		}
 		conn.objects = objects.New(objects.Config{
 			Client: kube, Recorder: env.Recorder, Silences: env.Silences, Home: c.namespace, Namespaces: env.Config.Namespaces, Off: c.notRecording(),
+			Serving: result.Serving,
 		}, watches, env.Log)
 		if c.watchesPods() {
-			cfg := pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces, Feed: conn.objects.Pods}
-			if env.Config.Scrape.Enabled {
-				cfg.Targets = conn.connectScraping(&result)
-			}
+			cfg := pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces, Feed: conn.objects.Pods, Targets: scraped}
 			conn.pods = pods.New(cfg, watches, env.Log, env.Registry)
 			result.PodLocations = conn.pods
 		} else {

@@ -22,9 +22,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/routes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/silences"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -45,6 +48,8 @@ type Config struct {
 	Trusts func(namespace string) bool
 	// Silences takes the silences on monitors. It may be nil.
 	Silences *silence.Index
+	// Serving takes the Services and the Ingresses too. It may be nil.
+	Serving *serving.Index
 }
 
 // Watches feeds a discovery.
@@ -79,7 +84,10 @@ func (w *Watches) Run(ctx context.Context) {
 
 func (w *Watches) watchServices(ctx context.Context) {
 	from := watcher.Source[*corev1.ServiceList]{Client: w.cfg.Services, PageSize: servicesPage, Check: checkList[*corev1.ServiceList]}
-	watcher.Run(ctx, w.watcher(discovery.Services, w.reporter(discovery.Services, "services")), from, w.services())
+	watch := w.watcher(discovery.Services, w.reporter(discovery.Services, "services"))
+	feed := routes.Services(w.cfg.Serving, w.cfg.Served)
+	watch.Notify(feed.Report)
+	watcher.Run(ctx, watch, from, watcher.Tee[corev1.Service, *serving.Service, versioned[monitor.Service]]{First: feed, Second: w.services()})
 }
 
 func (w *Watches) watchSlices(ctx context.Context) {
@@ -94,8 +102,10 @@ func (w *Watches) watchSlices(ctx context.Context) {
 
 func (w *Watches) watchIngresses(ctx context.Context) {
 	from := watcher.Source[*networkingv1.IngressList]{Client: w.cfg.Ingresses, PageSize: smallPage, Optional: true, Check: checkList[*networkingv1.IngressList]}
-	report := w.reporter(discovery.Ingresses, "ingresses.networking.k8s.io")
-	watcher.Run(ctx, w.watcher(discovery.Ingresses, report), from, w.ingresses())
+	watch := w.watcher(discovery.Ingresses, w.reporter(discovery.Ingresses, "ingresses.networking.k8s.io"))
+	feed := routes.Ingresses(w.cfg.Serving, w.cfg.Served)
+	watch.Notify(feed.Report)
+	watcher.Run(ctx, watch, from, watcher.Tee[networkingv1.Ingress, *serving.Route, versioned[monitor.Ingress]]{First: feed, Second: w.ingresses()})
 }
 
 func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource) {

@@ -22,7 +22,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 func annotatedService(namespace string) *corev1.Service {
@@ -44,10 +46,11 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		d, client := discovery.New(cfg, log), api.Config()
 		typed := kubernetes.NewForConfigOrDie(client)
 		index := silence.NewIndex(nil)
+		services := serving.NewIndex(d.TargetsOf)
 		w := New(Config{
 			Discovery: d, Services: typed.CoreV1().Services(""), Slices: typed.DiscoveryV1().EndpointSlices(""),
 			Ingresses: typed.NetworkingV1().Ingresses(""), Custom: dynamic.NewForConfigOrDie(client),
-			Served: []string{"shop"}, Trusts: cfg.Trusts, Silences: index,
+			Served: []string{"shop"}, Trusts: cfg.Trusts, Silences: index, Serving: services,
 		}, watcher.NewMetrics(prometheus.NewRegistry()), log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 		var running sync.WaitGroup
@@ -74,6 +77,17 @@ func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
 		want("http://10.0.0.1:8080/metrics")
 		if notes := d.Report(func(string) bool { return true }).Notes; !strings.Contains(fmt.Sprint(notes), "lacks the CRDs of these kinds: ServiceMonitor, PodMonitor, Probe, ScrapeConfig.") {
 			t.Errorf("got the notes %q", notes)
+		}
+
+		pod := &state.Object{Labels: state.Labels{{"app", "web"}}}
+		name := runningPod("shop").Name
+		services.ReplacePods([]serving.Pod{{Namespace: "shop", Name: name, Object: pod, Template: &serving.Template{}}})
+		served := services.Workload("shop", pod.Workload(name))
+		if len(served.Backends) == 0 || fmt.Sprint(served.Probes) != fmt.Sprint([]serving.Probe{{Path: "/metrics", PerSecond: 1.0 / 60}}) {
+			t.Errorf("the index of serving lacks the Service or the target: %+v", served)
+		}
+		if problem := services.Unknown() + services.Unwatched(serving.ByTraefik); problem != "" {
+			t.Error(problem)
 		}
 
 		if index.Loading() {

@@ -11,12 +11,14 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// A Feed passes the objects of one watch to the recorder, and their silences to the index. It implements [watcher.Store].
+// A Feed passes the objects of one watch to the recorder, and to the indexes of silences and of serving. It implements
+// [watcher.Store].
 type Feed[O any] struct {
 	status
 	all     *Watches
@@ -27,6 +29,9 @@ type Feed[O any] struct {
 type Converted struct {
 	change   changelog.Change
 	silences []silence.Silence
+	// template is set for a pod, and threshold for a workload, if there is an index of serving.
+	template  *serving.Template
+	threshold serving.Threshold
 }
 
 // An object is a pointer to a Kubernetes object of type O.
@@ -68,6 +73,7 @@ func (f *Feed[O]) Convert(o *O) (Converted, error) {
 		serial, _ := strconv.ParseUint(m.GetResourceVersion(), 10, 64) // If it is 0, the recorder chooses one.
 		// A repeated list then takes no memory for the objects that are unchanged.
 		converted.change = f.complete(changelog.Change{Ref: ref, Version: state.Version{Serial: serial, Object: object}})
+		f.all.convertServing(&converted, m)
 	}
 	return converted, nil
 }
@@ -96,7 +102,12 @@ func (f *Feed[O]) Set(o Converted) {
 	case c.Kind == state.KindPod:
 		owners.recording.Lock()
 		defer owners.recording.Unlock()
-		f.recorder.Record(f.complete(c)) // The controller may have arrived since Convert.
+		c = f.complete(c) // The controller may have arrived since Convert.
+		f.recorder.Record(c)
+		f.all.cfg.Serving.SetPod(servingPod(c, o.template))
+	case hasThreshold(c.Kind):
+		f.recorder.Record(c)
+		f.all.cfg.Serving.SetThreshold(c.Ref, o.threshold)
 	case intermediate(c.Kind):
 		_, previous, known := f.recorder.Current(c.Kind, c.Namespace, c.Name)
 		f.recorder.Record(c)
@@ -116,6 +127,10 @@ func (f *Feed[O]) Delete(o Converted) {
 	if c.Kind == state.KindPod {
 		f.all.owners.recording.Lock()
 		defer f.all.owners.recording.Unlock()
+		f.all.cfg.Serving.DeletePod(c.Namespace, c.Name)
+	}
+	if hasThreshold(c.Kind) {
+		f.all.cfg.Serving.SetThreshold(c.Ref, serving.Threshold{})
 	}
 	c.Object = nil
 	f.recorder.Record(c)
@@ -143,6 +158,7 @@ func (f *Feed[O]) Replace(objects []Converted) {
 			f.all.guard(c.Ref, func() { list[i] = f.complete(c) })
 		}
 	}
+	f.replaceServing(objects, list)
 	f.replace(list)
 	if intermediate(f.kind) {
 		owners.attempt(f.kind)
@@ -163,6 +179,9 @@ func (f *Feed[O]) report(failed *watcher.Failure) {
 	f.status.report(failed)
 	if !f.listed() && !f.refused.IsZero() { // No list is to be expected.
 		f.all.cfg.Silences.Replace(f.kind, nil)
+	}
+	if f.kind == state.KindPod {
+		f.reportServing(failed)
 	}
 	f.all.owners.attempt(f.kind)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -28,6 +29,7 @@ const (
 // independent, so it also corrects pods whose controller arrives late or is adopted.
 type owners struct {
 	recorder *changelog.Recorder
+	serving  *serving.Index
 	shared   *table[[]state.Owner]
 	// attempted has a channel for each of the two kinds, which is closed once a list has succeeded or failed.
 	attempted map[state.Kind]chan struct{}
@@ -43,9 +45,9 @@ type owners struct {
 	stale map[string]bool
 }
 
-func newOwners(recorder *changelog.Recorder, shared *table[[]state.Owner]) *owners {
+func newOwners(recorder *changelog.Recorder, index *serving.Index, shared *table[[]state.Owner]) *owners {
 	return &owners{
-		recorder: recorder, shared: shared, wake: make(chan struct{}, 1), missed: map[state.Ref]bool{}, stale: map[string]bool{},
+		recorder: recorder, serving: index, shared: shared, wake: make(chan struct{}, 1), missed: map[state.Ref]bool{}, stale: map[string]bool{},
 		attempted: map[state.Kind]chan struct{}{state.KindReplicaSet: make(chan struct{}), state.KindJob: make(chan struct{})},
 	}
 }
@@ -186,6 +188,7 @@ func (o *owners) correct(stale map[string]bool, read func(*state.Filter) state.L
 		}
 		if pod := o.complete(h.Namespace, last.Object, last.Object); pod != last.Object {
 			o.recorder.Record(changelog.Change{Ref: h.Ref, Version: state.Version{Serial: last.Serial, Object: pod}})
+			o.serving.CorrectPod(h.Namespace, h.Name, pod)
 		}
 	}
 }

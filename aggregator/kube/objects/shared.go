@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -54,6 +55,7 @@ type converter struct {
 	owners     table[[]state.Owner]
 	specs      table[*state.PodSpec]
 	containers table[[]state.Container]
+	templates  table[*serving.Template]
 }
 
 // str returns the shared copy of s.

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/resources"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -30,6 +31,8 @@ type Config struct {
 	// Silences may be nil. Home is Rollcall's namespace.
 	Silences *silence.Index
 	Home     string
+	// Serving takes the pods, and the thresholds of workloads. It may be nil.
+	Serving *serving.Index
 	// Namespaces are the served namespaces. Empty means all. The objects of others are dropped from each
 	// page of a list, so that they take no memory.
 	Namespaces []string
@@ -58,7 +61,7 @@ type Watches struct {
 // New returns Watches, which send no request until [Watches.Run].
 func New(cfg Config, metrics *watcher.Metrics, log *slog.Logger) *Watches {
 	w := &Watches{cfg: cfg, log: log, metrics: metrics}
-	w.owners = newOwners(cfg.Recorder, &w.converter.owners)
+	w.owners = newOwners(cfg.Recorder, cfg.Serving, &w.converter.owners)
 	w.work = append(w.work, w.owners.run)
 	w.Nodes = newFeed(w, state.KindNode, "nodes", w.converter.node)
 	w.Pods = newFeed(w, state.KindPod, "pods", w.converter.pod)

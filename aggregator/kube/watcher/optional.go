@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,7 +21,11 @@ func (w *Watcher) Forbidden() bool { return w.forbidden.Load() }
 
 // awaitPermission returns once list succeeds, or ctx ends. It neither counts nor logs
 // an outage, because the watchers of required sources already do.
-func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context) error) {
+func (w *Watcher) awaitPermission(ctx context.Context, isOftenAbsent bool, list func(context.Context) error) {
+	absenceLevel := slog.LevelInfo
+	if isOftenAbsent {
+		absenceLevel = slog.LevelDebug
+	}
 	since, absent := time.Now(), false
 	for {
 		limited, cancel := context.WithTimeout(ctx, listTimeout*time.Second)
@@ -40,7 +45,7 @@ func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context
 		case apierrors.IsNotFound(err):
 			wait = PermissionEvery
 			if !absent {
-				w.log.Info("the API server does not serve an optional resource", "resource", w.resource, "meanwhile", w.impact())
+				w.log.Log(ctx, absenceLevel, "the API server does not serve an optional resource", "resource", w.resource, "meanwhile", w.impact())
 			}
 			absent = true
 		default:

@@ -52,6 +52,8 @@ type Source[L runtime.Object] struct {
 	// Optional marks a resource that the RBAC rules of a release do not grant. [Run] waits for
 	// the permission, and until then reports failures only to [Watcher.Notify].
 	Optional bool
+	// OftenAbsent marks an optional resource that most clusters lack. Its absence is logged only at debug level.
+	OftenAbsent bool
 }
 
 // A Store receives objects of the type O, and holds them as items of the type T. Its methods
@@ -79,7 +81,7 @@ type Store[O, T any] interface {
 // about a second, then less often, but at least every 10 s. If it responds with errors, Run waits up to a minute.
 func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T]) {
 	if from.Optional {
-		w.awaitPermission(ctx, func(ctx context.Context) error {
+		w.awaitPermission(ctx, from.OftenAbsent, func(ctx context.Context) error {
 			_, err := list(ctx, w, from, into, metav1.ListOptions{Limit: 1})
 			return err
 		})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A host is a pod, or an address without one. All its targets are in the list of one node.
@@ -44,6 +45,22 @@ type node struct {
 	name     string
 	hosts    map[*host]bool
 	revision uint64
+}
+
+// TargetsOf returns the targets of a pod, which the caller must not modify.
+func (d *Discovery) TargetsOf(namespace, pod string) (all []*targets.Target) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ns := d.namespaces[namespace]
+	if ns == nil || ns.pods[pod] == nil {
+		return nil
+	}
+	for _, r := range ns.pods[pod].results {
+		if r.Target != nil {
+			all = append(all, r.Target)
+		}
+	}
+	return all
 }
 
 // setResults replaces the results of a host. The caller holds d.mu.

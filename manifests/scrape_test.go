@@ -135,6 +135,8 @@ ClusterRole /rollcall-scrape:
   - {apiGroups: [monitoring.coreos.com], resources: [podmonitors, probes, scrapeconfigs, servicemonitors], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes], verbs: [list, watch]}
+  - {apiGroups: [traefik.io, traefik.containo.us], resources: [ingressroutes, traefikservices], verbs: [list, watch]}
 ClusterRoleBinding /rollcall-scrape:
   roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: rollcall-scrape}
   subjects: [{kind: ServiceAccount, name: rollcall-aggregator, namespace: rollcall}]

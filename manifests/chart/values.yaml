@@ -152,8 +152,8 @@ sources: &sources
 # See docs/applications.md.
 scrape: &scrape
   # Scrape the targets of ServiceMonitors, PodMonitors, Probes and ScrapeConfigs. Aggregators may then list
-  # and watch them, Services, EndpointSlices, Ingresses and Pods in all namespaces. This raises the agents'
-  # memory limit and disk budgets.
+  # and watch them, Services, EndpointSlices, Ingresses, HTTPRoutes, IngressRoutes, TraefikServices and Pods
+  # in all namespaces. This raises the agents' memory limit and disk budgets.
   enabled: false
   # The interval for targets that set none, such as 15s or 1m. It must be at least 15s.
   interval: 30s

@@ -19,9 +19,16 @@ rules:
 - apiGroups: [discovery.k8s.io]
   resources: [endpointslices]
   verbs: [list, watch]
-# The hosts that Probes select.
+# The hosts that Probes select, and the Services behind the backends of proxies.
 - apiGroups: [networking.k8s.io]
   resources: [ingresses]
+  verbs: [list, watch]
+# The other routes to Services. Their definitions need not be installed.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [httproutes]
+  verbs: [list, watch]
+- apiGroups: [traefik.io, traefik.containo.us]
+  resources: [ingressroutes, traefikservices]
   verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -3,8 +3,8 @@
 # each node. For 14 days of history, list scrape-two-weeks instead. See docs/applications.md.
 #
 # Agents also scrape Probes and ScrapeConfigs, and get a memory limit of 256Mi. Aggregators watch
-# all monitors, Services, EndpointSlices, Ingresses and Pods, even with no-states. The
-# NetworkPolicies of scraped pods must admit the agents.
+# all monitors, Services, EndpointSlices, Ingresses, HTTPRoutes, IngressRoutes, TraefikServices
+# and Pods, even with no-states. The NetworkPolicies of scraped pods must admit the agents.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -68,6 +68,22 @@ var conventions = slices.Concat(
 			duration: "http_request_duration_seconds", mayHavePrefix: true,
 			statuses: usualStatuses, endpoints: usualEndpoints, probes: httpProbes,
 		},
+		{ // axum-prometheus, whose default prefix is axum. Its counter has the usual name, which other libraries would match too.
+			duration: "http_requests_duration_seconds", mayHavePrefix: true,
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"exported_endpoint", portLabel}, probes: httpProbes,
+		},
+		{ // go-gin-prometheus: middleware.go. The application chooses the prefix, and gin is the documented one.
+			counter: "gin_requests_total", duration: "gin_request_duration_seconds",
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"url"}, probes: httpProbes,
+		},
+		{ // echo-contrib: echoprometheus, with its default prefix.
+			counter: "echo_requests_total", duration: "echo_request_duration_seconds",
+			statuses: []status{{"code", httpCodes}}, endpoints: []string{"url"}, probes: httpProbes,
+		},
+		{ // yabeda-rails: lib/yabeda/rails.rb. Rails' own health check is the controller rails/health.
+			counter: "rails_requests_total", duration: "rails_request_duration_seconds",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"controller"}, probes: `(?i)(.*[/:])?health(z|_?checks?)?(Controller)?`,
+		},
 		{ // starlette_exporter: middleware.py.
 			duration: "starlette_request_duration_seconds",
 			statuses: []status{{"status_code", httpCodes}}, endpoints: []string{"path"}, probes: httpProbes,
@@ -83,7 +99,12 @@ var conventions = slices.Concat(
 		{ // Micrometer in Spring (DefaultServerRequestObservationConvention) and Quarkus.
 			duration: "http_server_requests_seconds",
 			statuses: []status{{"status", httpCodes}}, endpoints: []string{"uri"}, probes: httpProbes + `|/actuator.*|/q/(health|metrics).*`,
-			bucketsHint: "In Spring Boot, set management.metrics.distribution.percentiles-histogram.http.server.requests=true.",
+			bucketsHint: "In Spring Boot, set management.metrics.distribution.percentiles-histogram.http.server.requests=true. In Quarkus, use a MeterFilter.",
+		},
+		{ // Ktor: MicrometerMetrics.kt. By default, it has only quantiles.
+			duration: "ktor_http_server_requests_seconds",
+			statuses: []status{{"status", httpCodes}}, endpoints: []string{"route"}, probes: httpProbes,
+			bucketsHint: "In Ktor, give MicrometerMetrics a distributionStatisticConfig with percentilesHistogram(true).",
 		},
 		{ // Micrometer: MetricCollectingServerInterceptor.
 			duration: "grpc_server_processing_duration_seconds", where: model.Matchers{model.Equal("methodType", "UNARY")},

@@ -94,7 +94,7 @@ func (n *needs) unreported(catalog promql.Scraped, namespace string) (names []st
 	return names
 }
 
-// isCounter reports whether a name is that of an application's counter.
+// isCounter reports whether a metric's name marks it as an application's counter.
 func isCounter(name string) bool {
 	return strings.HasSuffix(name, "_total") && !recording.IsRuleName(name) && !targets.IsReservedPrefix(name)
 }

@@ -129,7 +129,7 @@ func (r *recordedRead) unitsOf(ctx context.Context, rules []*recording.Entry) (u
 	return units
 }
 
-// unitOf returns the runs of the matching rules among those of one unit.
+// unitOf returns the runs of the rules in one unit that match.
 func (r *recordedRead) unitOf(rules []*recording.Entry) (runs unit) {
 	matchers := r.matchers
 	var reader *confinedReader

@@ -52,7 +52,7 @@ func Applies(ms model.Matchers) bool {
 	return ms.Required(model.NameLabel) != "" && len(demands(ms)) > 0
 }
 
-// demands returns the matchers that need a label, those of a target's labels first.
+// demands returns the matchers that need a label. The matchers of a target's labels come first.
 func demands(ms model.Matchers) model.Matchers {
 	all := slices.DeleteFunc(ms.Without(model.NameLabel), func(m *labels.Matcher) bool { return m.Matches("") })
 	all = all.Only(targetLabels()...).With(all.Without(targetLabels()...)...)
@@ -173,7 +173,7 @@ func upWith(ms ...*labels.Matcher) model.Matchers {
 	return model.Matchers{model.Equal(model.NameLabel, targets.Up)}.With(ms...)
 }
 
-// isTargetLabel reports whether all of the metric's values of a label are those of its targets. An application may have a
+// isTargetLabel reports whether all of the metric's values of a label come from its targets. An application may have a
 // label service of its own, whose values appear over time.
 func (s *search) isTargetLabel(ctx context.Context, name string, values []string) (bool, error) {
 	jobs, err := s.lister.LabelValues(ctx, targets.JobLabel, s.known)

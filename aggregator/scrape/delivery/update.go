@@ -42,7 +42,9 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 		return
 	}
 	a.contacted = began
-	if err == nil && u.Hash != a.hash || err != nil && a.err == nil {
+	hasNewList := err == nil && u.Hash != a.hash
+	beganToFail := err != nil && a.err == nil
+	if hasNewList || beganToFail {
 		a.wait = 0
 	}
 	a.wait = min(max(retryAfter, 2*a.wait), targets.ConfirmEvery)

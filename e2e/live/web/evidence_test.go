@@ -26,6 +26,11 @@ func testAlertLinks(b *tab, s *story) {
 				_, link, _ = strings.Cut(response.Data.Alerts[i].Annotations.Get("link"), "#")
 			}
 			visit(b, s.page+"/#"+link)
+			if strings.HasPrefix(link, "/alerts") { // This view lists the alerts with their charts, and their rules.
+				await(b, title, "Alerts")
+				b.shows("main", "rules")
+				continue
+			}
 			if path, _, _ := strings.Cut(link, "?"); strings.Count(path, "/") > 1 {
 				await(b, title, path[strings.LastIndex(path, "/")+1:])
 			}

@@ -30,14 +30,14 @@ type Objects interface {
 	Unrecorded(kind state.Kind) error
 }
 
-// Causes explains the built-in alerts about monitors and rules. Their reasons are no labels, so that an alert lasts
+// Causes explains the built-in alerts about monitors, rules and requests. Their reasons are no labels, so that an alert lasts
 // while its reason changes.
 type Causes interface {
 	// Cause returns the cause of an alert with some labels. It is zero for other alerts.
 	Cause(alert labels.Labels) Cause
 }
 
-// A Cause is the present state of an alert's monitor or rules.
+// A Cause is the present state of an alert's object.
 type Cause struct {
 	// Text is added to the description.
 	Text string
@@ -47,10 +47,15 @@ type Cause struct {
 
 // causeOf returns the cause of an alert of a group.
 func (m *Manager) causeOf(g *rule.Group, e *entry) Cause {
-	if g.Source != rule.FromBuiltin || m.env.Causes == nil {
+	if g.Source != rule.FromBuiltin {
 		return Cause{}
 	}
-	return m.env.Causes.Cause(e.Labels)
+	for _, causes := range m.env.Causes {
+		if cause := causes.Cause(e.Labels); cause != (Cause{}) {
+			return cause
+		}
+	}
+	return Cause{}
 }
 
 // adapts reports whether a group's rules and alerts are adapted to the objects.

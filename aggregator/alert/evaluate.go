@@ -83,7 +83,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			queries = append(queries, q)
 		}
 	}
-	results := m.batchWithCompanion(ctx, jobs[0].at, queries)
+	results := m.batchWithCompanions(ctx, jobs[0].at, queries)
 	spent := map[string]time.Duration{} // by namespace
 	var spentConfined time.Duration
 	for i, j := range queried {
@@ -168,16 +168,25 @@ func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.B
 	return m.env.Evaluator.Batch(ctx, queries)
 }
 
-// batchWithCompanion is like batch, and also runs the query of [Env.Companion] if that is due.
-func (m *Manager) batchWithCompanion(ctx context.Context, at time.Time, queries []promql.Query) []promql.BatchResult {
-	if companion := m.env.Companion; companion != nil {
-		if q, ok := companion.Due(at); ok {
-			results := m.batch(ctx, append(queries, q)...)
-			companion.Accept(at, results[len(queries)])
-			return results[:len(queries)]
+// batchWithCompanions is like batch, and also runs the queries of [Env.Companions] that are due.
+func (m *Manager) batchWithCompanions(ctx context.Context, at time.Time, queries []promql.Query) []promql.BatchResult {
+	type part struct {
+		from, to int
+		accept   func([]promql.BatchResult)
+	}
+	var parts []part
+	all := slices.Clone(queries)
+	for _, companion := range m.env.Companions {
+		if due, accept := companion.Due(at); accept != nil {
+			parts = append(parts, part{len(all), len(all) + len(due), accept})
+			all = append(all, due...)
 		}
 	}
-	return m.batch(ctx, queries...)
+	results := m.batch(ctx, all...)
+	for _, p := range parts {
+		p.accept(results[p.from:p.to])
+	}
+	return results[:len(queries)]
 }
 
 // apply updates the alerts of a rule from the result of its query. Further queries and the templates

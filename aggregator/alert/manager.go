@@ -40,11 +40,11 @@ type Rules interface {
 	Complete() bool
 }
 
-// A Companion has a periodic query of its own, which shares the requests of the rules.
+// A Companion has periodic queries of its own, which share the requests of the rules.
 type Companion interface {
-	// Due returns its query for an evaluation, if one is due.
-	Due(at time.Time) (_ promql.Query, ok bool)
-	Accept(at time.Time, result promql.BatchResult)
+	// Due returns its queries for an evaluation, and a function that takes their results and must not block. accept is nil if
+	// nothing is due.
+	Due(at time.Time) (_ []promql.Query, accept func([]promql.BatchResult))
 }
 
 // Env holds the collaborators of a [Manager].
@@ -57,11 +57,9 @@ type Env struct {
 	Store     sharedstate.Store
 	Notifiers []Notifier
 	// Recorder keeps the history of alerts. It may be nil.
-	Recorder Recorder
-	// Companion may be nil.
-	Companion Companion
-	// Causes may be nil.
-	Causes Causes
+	Recorder   Recorder
+	Companions []Companion
+	Causes     []Causes
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// APIServerDown reports whether the API server is down. It may be nil.

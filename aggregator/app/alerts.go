@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/unusable"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/traffic"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -60,7 +61,8 @@ func (c alerting) source(cfg alert.Config, policy query.Policy, evaluator alert.
 	return s
 }
 
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, ready func() error) (alerting, error) {
+// wireAlerts constructs the components for alerts. requests is nil if scraping is off.
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, requests *traffic.Checks, ready func() error) (alerting, error) {
 	if rules == nil {
 		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
 		return alerting{}, nil
@@ -71,9 +73,16 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	}
 	leaks := new(trends.LeakSearch)
 	finder := new(unusable.Finder)
+	companions := []alert.Companion{leaks}
+	causes := []alert.Causes{finder}
+	if requests != nil {
+		companions = append(companions, requests.Failures)
+		causes = append(causes, requests)
+		cfg.PromQL.Journal.Add(requests.Supply)
+	}
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, Causes: finder, APIServerDown: plane.isDown,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companions: companions, Causes: causes, APIServerDown: plane.isDown,
 		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.

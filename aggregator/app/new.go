@@ -176,7 +176,26 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	ready := new(obs.Probes)
 	canQuery := func() error { return errors.Join(members.search.err(), inv.Ready(), ready.Err()) }
-	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, plane, changes.handover, canQuery)
+	workloadsOf := func(source *fleet.Scoped) *workloads.Source {
+		return &workloads.Source{Policy: source.Policy(), Fleet: source, Memory: fan.Memory(), Throttling: throttling.Reader{Fleet: source}, Nodes: kube.Objects, Objects: source}
+	}
+	trafficOf := func(source *fleet.Scoped) traffic.Inputs {
+		in := traffic.Inputs{Objects: kube.Serving, Trusted: append([]string{monitor.SystemNamespace}, cfg.Alerts.Rules.TrustedNamespaces...), Shares: shares}
+		if scraping != nil {
+			in.Store = traffic.Evaluated{Evaluator: evaluator.WithFleet(source)}
+		}
+		return in
+	}
+	var checks *traffic.Checks
+	var requests triage.Requests
+	if scraping != nil {
+		checks = traffic.NewChecks(traffic.Config{
+			Inputs: trafficOf(all), Events: timeline.Source{Fleet: all}, Revisions: workloadsOf(all),
+			Batch: evaluator.Batch, Metrics: scraping.Catalog().NamesByNamespace, Ready: canQuery, Log: log,
+		})
+		requests = checks
+	}
+	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, plane, changes.handover, checks, canQuery)
 	if err != nil {
 		return err
 	}
@@ -192,19 +211,14 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
 		throttled := throttling.Reader{Fleet: source}
-		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects, Objects: source}
+		objects := workloadsOf(source)
 		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Search: alerting.leaks}
 		happened := timeline.Source{Fleet: source}
-		served := &traffic.Source{Workloads: objects, Revisions: objects, Trusted: append([]string{monitor.SystemNamespace}, cfg.Alerts.Rules.TrustedNamespaces...)}
-		var rollouts triage.Rollouts
-		if scraping != nil {
-			served.Store = traffic.Evaluated{Evaluator: evaluator.WithFleet(source)}
-			rollouts = &traffic.Rollouts{Policy: policy, Events: happened, Revisions: objects, Store: served.Store, Trusted: served.Trusted, Log: log}
-		}
+		served := &traffic.Source{Workloads: objects, Revisions: objects, Inputs: trafficOf(source)}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{
-				Fleet: source, Throttling: throttled, Leaks: growing, Rollouts: rollouts, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+				Fleet: source, Throttling: throttled, Leaks: growing, Requests: requests, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
 				Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing, Log: log,
 			},
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
@@ -258,7 +272,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
 	if scraping != nil {
-		a.work = append(a.work, scraping.Run, targetHistory.Run, newFleetFeed(kube, members).run)
+		a.work = append(a.work, scraping.Run, targetHistory.Run, newFleetFeed(kube, members).run, checks.Failures.Run, checks.Rollouts.Run)
 		pages = append(pages, scraping.Page())
 	}
 	if kube.Direct != nil {

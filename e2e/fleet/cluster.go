@@ -42,8 +42,9 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		conn.Allocatable = func(string) model.Resources { return allocatable }
 	}
 	if env.Config.Scrape.Enabled {
-		found, watch := c.fleet.discover(env)
+		found, index, watch := c.fleet.discover(env)
 		conn.Discovery = found
+		conn.Serving = index
 		work = append(work, watch)
 	}
 	return conn, nil

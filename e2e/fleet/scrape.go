@@ -15,10 +15,13 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 )
 
@@ -54,7 +57,7 @@ func podOf(a *story.Application, node string) *monitor.Pod {
 }
 
 // discover returns the discovery of an aggregator with the story's monitors, and the work that stands in for its watches.
-func (f *Fleet) discover(env app.Env) (*discovery.Discovery, func(context.Context)) {
+func (f *Fleet) discover(env app.Env) (*discovery.Discovery, *serving.Index, func(context.Context)) {
 	var services []*monitor.Service
 	// The exporter was never installed, so this monitor selects nothing.
 	monitors := []*monitor.Object{serviceMonitor("data", "postgres", "postgres-exporter")}
@@ -68,8 +71,15 @@ func (f *Fleet) discover(env app.Env) (*discovery.Discovery, func(context.Contex
 	d.ReplaceServices(services)
 	d.ReplaceMonitors(discovery.ServiceMonitors, monitors)
 	d.ReplaceMonitors(discovery.PodMonitors, nil)
-	d.ReplacePods(f.endpoints())
-	return d, func(ctx context.Context) {
+	index := serving.NewIndex(d.TargetsOf)
+	index.ReplaceServices(nil) // The story has no proxy.
+	replacePods := func() {
+		pods := f.endpoints()
+		d.ReplacePods(pods)
+		index.ReplacePods(servingPods(pods, env.Recorder))
+	}
+	replacePods()
+	return d, index, func(ctx context.Context) {
 		var running sync.WaitGroup
 		defer running.Wait()
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) {
@@ -77,9 +87,19 @@ func (f *Fleet) discover(env app.Env) (*discovery.Discovery, func(context.Contex
 		}
 		running.Go(func() { d.Run(ctx, noKeys) })
 		for sleep.UntilTick(ctx, story.Resolution) {
-			d.ReplacePods(f.endpoints())
+			replacePods()
 		}
 	}
+}
+
+// servingPods returns the recorded states of some pods.
+func servingPods(pods []*monitor.Pod, recorder *changelog.Recorder) (all []serving.Pod) {
+	for _, p := range pods {
+		if _, o, ok := recorder.Current(state.KindPod, p.Namespace, p.Name); ok {
+			all = append(all, serving.Pod{Namespace: p.Namespace, Name: p.Name, Object: o, Template: new(serving.Template)})
+		}
+	}
+	return all
 }
 
 // endpoints returns the current pods of the story's Services.

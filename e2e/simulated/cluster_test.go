@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -49,13 +50,18 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		return app.Connection{}, err
 	}
 	watches := watcher.NewMetrics(env.Registry)
-	watched := kubeobjects.New(kubeobjects.Config{Client: client, Recorder: env.Recorder, Silences: env.Silences, Home: "rollcall"}, watches, env.Log)
-	podsConfig := pods.Config{Pods: client.CoreV1().Pods(""), Feed: watched.Pods}
+	var podsConfig pods.Config
 	var found *discovery.Discovery
+	var index *serving.Index
 	discover := func(context.Context) {}
 	if f.scraping != nil {
 		found, podsConfig.Targets, discover = f.scraping.discover(env)
+		index = serving.NewIndex(found.TargetsOf)
+		index.ReplaceServices(f.scraping.services)
 	}
+	watched := kubeobjects.New(kubeobjects.Config{Client: client, Recorder: env.Recorder, Silences: env.Silences, Home: "rollcall", Serving: index}, watches, env.Log)
+	podsConfig.Pods = client.CoreV1().Pods("")
+	podsConfig.Feed = watched.Pods
 	if env.Config.Alerts.Rules.Objects {
 		a.rules = env.Rules
 		env.Rules.ReplaceObjects(f.ruleObjects)
@@ -83,7 +89,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
 		CheckAPIServer: func(ctx context.Context) error { return watcher.CheckServer(ctx, client.CoreV1()) }, FailingWatches: watches.Failing,
-		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found,
+		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found, Serving: index,
 		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
 		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},
 	}, nil

@@ -28,6 +28,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
@@ -40,6 +41,7 @@ const trustedNamespace = "monitoring"
 type scraping struct {
 	monitors    []*monitor.Object
 	discoveries []*discovery.Discovery
+	services    []serving.Service
 	apps        sync.Map // *application by address
 	// maxNamespaceSeries is the limit of the agents, from their next start on. 0 means none.
 	maxNamespaceSeries int

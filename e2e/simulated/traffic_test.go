@@ -10,6 +10,9 @@ import (
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // failingRequests returns [requests], and a quarter as many that fail.
@@ -59,12 +62,16 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 		c.wait(3 * time.Minute)
 		c.wantResponse(http.StatusOK, "It is too early", web)
 		c.wantAbsent(problem, "bad_rollout")
+		c.wait(2 * time.Minute)
+		const failing = "20.0 % of its 5.0 requests a second fail. Most errors have the status 500. It was rolled out"
+		c.wantResponse(http.StatusOK, failing, problem)
+		c.wantAbsent(problem+"/bank", "failing_requests")
 
 		// The previous revision's series are then only in a copy.
 		c.destroy("node-3")
 		c.update("node-2")
 		c.restartAggregators()
-		c.wait(13 * time.Minute)
+		c.wait(11 * time.Minute)
 		const verdict = "The rollout raised errors. The error ratio went from 0 % to 20.0 %, p95 from 955 ms to 955 ms, and CPU per request from 50 ms to 40 ms."
 		c.wantResponse(http.StatusOK, verdict, web)
 		c.wantResponse(http.StatusOK, verdict, web, "start", c.at(700))
@@ -75,11 +82,55 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 
 		c.release(3, "bbbbbbbb", requests, pods, "node-1", "node-2")
 		c.wait(3 * time.Minute)
-		c.wantAbsent(problem, "bad_rollout")
+		c.wantAbsent(problem, "bad_rollout", "failing_requests")
 		c.wantResponse(http.StatusOK, "from 20.0 % to 0 %", web)
 
 		c.nodes["node-2"].kill()
 		c.wait(2 * time.Minute)
 		c.wantResponse(http.StatusOK, "trafficWarnings", "/api/v1/workload/shop")
 	})
+}
+
+// proxied returns the metrics of ingress-nginx for shop/web, whose requests all fail from some age.
+func proxied(failsFrom time.Duration) func(time.Duration) string {
+	const series = `nginx_ingress_controller_requests{namespace="shop", service="web", status="%d"} %v` + "\n"
+	return func(age time.Duration) string {
+		return fmt.Sprintf(series, 200, 4*min(age, failsFrom).Seconds()) + fmt.Sprintf(series, 502, 4*max(0, age-failsFrom).Seconds())
+	}
+}
+
+func TestErrorsAtProxyAreOneProblem(t *testing.T) {
+	t.Parallel()
+	const problem, detail = "/api/v1/problem/shop", "100.0 % of its 4.0 requests a second fail at ingress-nginx. Most errors have the status 502."
+	for name, flags := range map[string][]string{"with alerts": {"--alerts"}, "without alerts": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withScraping(t, func(c *churn) {
+				c.release(1, "bbbbbbbb", requests, nil, "node-1")
+				c.deploy("node-2", trustedNamespace, "ingress").serves(proxied(4 * time.Minute))
+				c.wait(5 * time.Minute)
+				c.wantAbsent(problem, "failing_requests")
+				c.wait(3 * time.Minute)
+				c.wantResponse(http.StatusOK, detail, problem)
+				c.wantAbsent("/api/v1/problem/"+trustedNamespace, "failing_requests")
+				c.wait(2 * time.Minute)
+				c.wantResponse(http.StatusOK, `"errorRatio":1,`, "/api/v1/workload/shop")
+				if flags == nil {
+					return
+				}
+				c.wantResponse(http.StatusOK, "Requests to Deployment shop/web are failing. "+detail, "/api/v1/alerts")
+				c.restartAggregators()
+				c.wait(7 * time.Minute)
+				c.wantResponse(http.StatusOK, `"alerts":["WorkloadRequestsFailing"]`, problem)
+				c.wantAbsent(problem, "Not seen", `"type":"alert"`)
+			}, func(c *churn) {
+				c.flags = append(c.flags, flags...)
+				c.monitor(trustedNamespace, "ingress", `{"podMetricsEndpoints": [{"port": "http"}]}`)
+				c.scraping.services = []serving.Service{{
+					Namespace: "shop", Name: "web", Selector: state.Labels{{"pod-template-hash", "bbbbbbbb"}},
+					Ports: []serving.ServicePort{{Port: serving.Port{Number: 80}, Target: serving.Port{Number: 8080}}},
+				}}
+			})
+		})
+	}
 }

@@ -6,6 +6,11 @@ import "fmt"
 type Traffic struct {
 	// Metric is the counter of the requests.
 	Metric string `json:"metric"`
+	// Source is where the requests were counted: [Application], or the name of a proxy. ErrorsSource and LatencySource are
+	// where those figures were measured.
+	Source        string `json:"source,omitempty"`
+	ErrorsSource  string `json:"errorsSource,omitempty"`
+	LatencySource string `json:"latencySource,omitempty"`
 	// From and To bound the time of the figures, in Unix seconds.
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
@@ -22,6 +27,9 @@ type Traffic struct {
 	// CPUPerRequest is that of all containers, in seconds. Only a revision has it.
 	CPUPerRequest *float64 `json:"cpuPerRequest,omitempty"`
 }
+
+// Application is the source of the figures that a workload has measured itself.
+const Application = "application"
 
 // The values of [TrafficChart.Figure].
 const (
@@ -46,9 +54,13 @@ type TrafficChart struct {
 	// By is what the figure is split by, or empty for the whole workload.
 	By     string `json:"by,omitempty"`
 	Metric string `json:"metric"`
+	// Source is as in [Traffic].
+	Source string `json:"source,omitempty"`
 	Query  string `json:"query"`
 	// Window is that of the query's rates, in seconds.
 	Window int64 `json:"window"`
+	// Floor is the lowest bound of a histogram, in seconds. A quantile with this value may be any lower one.
+	Floor float64 `json:"floor,omitempty"`
 	// Ceiling is the highest bound of a histogram, in seconds. A quantile with this value may be any higher one.
 	Ceiling float64 `json:"ceiling,omitempty"`
 }

@@ -24,3 +24,26 @@ groups:
       description: Rollcall refuses {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }}.
       action: Change or remove the monitor, or grant what it needs. Read the reason for each endpoint with kubectl rollcall targets.
       link: /targets
+
+# Package traffic runs the checks behind these series, which include the wait, and adds their figures to the descriptions.
+- name: requests
+  rules:
+  - alert: WorkloadRequestsFailing
+    expr: max by (namespace, workload_kind, workload) (rollcall_workload_requests_failing) == 1
+    keep_firing_for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Many requests to a workload have failed for 3 minutes.
+      description: Requests to {{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} are failing.
+      action: Read its logs, and check what it depends on. If a rollout preceded the errors, undo it. If they are usual, raise its threshold with the annotation requests.rollcall/error-threshold.
+      link: &workload /workload/{{ $labels.namespace }}/{{ $labels.workload_kind }}/{{ $labels.workload }}
+
+  - alert: WorkloadRolloutRegressed
+    expr: max by (namespace, workload_kind, workload) (rollcall_workload_rollout_regressed) == 1
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A rollout has raised errors or latency.
+      description: "{{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} has been worse since its last rollout."
+      action: Compare its revisions with kubectl rollcall workload, and go back with kubectl rollout undo.
+      link: *workload

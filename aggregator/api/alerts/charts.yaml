@@ -210,3 +210,9 @@ ScrapeTargetDown:
 RollcallMonitorRefused:
   title: Refused monitors
   query: max by (namespace, kind, name) (rollcall_monitor_refused)
+WorkloadRequestsFailing:
+  title: Time in which many requests failed
+  query: max by (namespace, workload) (rollcall_workload_requests_failing)
+WorkloadRolloutRegressed:
+  title: Time in which the rollout was a problem
+  query: max by (namespace, workload) (rollcall_workload_rollout_regressed)

@@ -1,5 +1,5 @@
 // Package journal provides the series that the aggregator supplies itself. It keeps the recent values of those about
-// its own health, and reads ALERTS from the history of alerts.
+// its own health and its checks, and reads ALERTS from the history of alerts.
 package journal
 
 import (
@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
@@ -27,6 +28,8 @@ const (
 	HistoryLost          = "rollcall_history_lost_seconds"
 	MonitorRefused       = "rollcall_monitor_refused"
 	NotificationsFailing = "rollcall_notifications_failing"
+	RequestsFailing      = "rollcall_workload_requests_failing"
+	RolloutRegressed     = "rollcall_workload_rollout_regressed"
 	RetentionNeed        = "rollcall_retention_need_ratio"
 	RuleSourcesFailing   = "rollcall_rule_sources_failing"
 	RulesFailing         = "rollcall_rules_failing"
@@ -46,6 +49,8 @@ var Help = map[string]string{
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	MonitorRefused:       "1 for each monitor that is refused, or that has an endpoint of which all targets are refused.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
+	RequestsFailing:      "1 for each workload of which many requests have failed for some minutes.",
+	RolloutRegressed:     "1 for each workload whose last rollout has raised errors or latency.",
 	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more. At least 1 if the limit has been reached.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
@@ -85,6 +90,8 @@ func HasLabel(metric, label string) bool {
 		return slices.Contains([]string{NamespaceLabel, KindLabel, NameLabel}, label)
 	case NotificationsFailing:
 		return label == ReceiverLabel
+	case RequestsFailing, RolloutRegressed:
+		return slices.Contains([]string{NamespaceLabel, problems.WorkloadKindLabel, problems.WorkloadLabel}, label)
 	case RetentionNeed:
 		return label == LimitLabel
 	case SinkFailing:

@@ -142,6 +142,27 @@ func (c *Catalog) Metrics(visible func(namespace string) bool) map[string]target
 	return all
 }
 
+// NamesByNamespace returns the names of the accepted metrics that each namespace has. accepts must not use the catalog.
+func (c *Catalog) NamesByNamespace(accepts func(metric string) bool) map[string][]string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	accepted := map[string]bool{}
+	for name := range c.names {
+		if accepts(name) {
+			accepted[name] = true
+		}
+	}
+	all := map[string][]string{}
+	for namespace, ns := range c.namespaces {
+		for name := range ns.metrics {
+			if accepted[name] {
+				all[namespace] = append(all[namespace], name)
+			}
+		}
+	}
+	return all
+}
+
 // add records the catalogs of an agent, and fetches those that are new. It reports whether it now has them all.
 func (c *Catalog) add(catalogs []targets.Catalog, fetch func(hash string) ([]targets.Metric, error)) (complete bool) {
 	c.addFailing(catalogs)

@@ -347,6 +347,9 @@
   about: The requests that a workload or revision served. Unknown figures are absent.
   fields:
     metric: The counter of the requests.
+    source: Where the requests were counted. It is `application`, or the name of a proxy.
+    errorsSource: Where the errors were counted.
+    latencySource: Where the durations were measured.
     from: The start of the time that the figures cover.
     to: The end of that time.
     count: The number of requests.
@@ -363,8 +366,10 @@
     figure: One of `rate`, `errors` and `p95`, or `mean` if the durations have no buckets.
     by: What the figure is split by. It is absent for the whole workload.
     metric: The metric that the query reads.
+    source: Where the figure is measured. It is `application`, or the name of a proxy.
     query: The query in PromQL.
     window: The window of the query's rates, in seconds.
+    floor: The lowest bound of the histogram, in seconds. A quantile with this value may be any lower one.
     ceiling: The highest bound of the histogram, in seconds. A quantile with this value may be any higher one.
 
 - title: Sum

@@ -25,6 +25,22 @@ type Failure struct {
 	Detail string
 }
 
+// RequestFindings holds the results of the periodic checks of requests, for all namespaces. Callers must not modify it.
+type RequestFindings struct {
+	Failures    []Failure
+	Regressions []Regression
+	// MissingNodes has the nodes whose requests are unknown.
+	MissingNodes map[string]bool
+	Lacks        []RequestLack
+}
+
+// A RequestLack describes what such a check could not cover. Namespace and Workload are empty if it may concern any.
+type RequestLack struct {
+	Type                Type
+	Namespace, Workload string
+	Why                 string
+}
+
 // failingRequests lists the failures, the one with the most failed requests as the worst.
 func failingRequests(f *Facts) (all []Problem) {
 	for _, one := range f.Failures {

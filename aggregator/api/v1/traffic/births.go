@@ -33,7 +33,7 @@ func (f feed) edges(s model.Matchers, seconds int64) []string {
 	}
 }
 
-// withBirths replaces the edges in a result with the requests that its increases lack. A target that was not scraped at the start
+// withBirths adds to a result the requests that its increases lack, and drops its numbers of series. A target that was not scraped at the start
 // of a window has none, because its first values may be of any age.
 func (f feed) withBirths(result engine.Matrix) (all engine.Matrix) {
 	type step struct {
@@ -46,7 +46,7 @@ func (f feed) withBirths(result engine.Matrix) (all engine.Matrix) {
 	for _, series := range result {
 		suffix := series.Metric.Get(suffixLabel)
 		isOfDuration := strings.HasPrefix(suffix, "_")
-		if isOfDuration || suffix == "" {
+		if suffix != seriesSuffix && suffix != earlierSeriesSuffix {
 			all = append(all, series)
 		}
 		if isOfDuration {

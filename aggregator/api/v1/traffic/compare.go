@@ -2,7 +2,9 @@ package traffic
 
 import (
 	"context"
+	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -20,6 +22,39 @@ func (r *reader) sampleOf(ctx context.Context, c *cohort, p period.Period) sampl
 		s.parts = append(s.parts, sumOf(t.of(c.has)))
 	}
 	return s
+}
+
+// A comparison is the judgement of a workload's last rollout by one feed.
+type comparison struct {
+	judgement
+	// revisions is a copy of the workload's revisions, with their traffic.
+	revisions []apiv1.Revision
+	// text is empty if there is no previous revision.
+	text string
+}
+
+// compareRevisions reads the last revisions of a workload, up to some number. It returns the comparison by the first feed, unless
+// only another feed shows that the rollout has made things worse.
+func (r *reader) compareRevisions(ctx context.Context, feeds []feed, w *apiv1.Workload, limit int) (first comparison) {
+	for i, f := range feeds {
+		copied := *w
+		copied.Revisions = slices.Clone(w.Revisions)
+		c := comparison{judgement: judgement{outcome: tooFew}, revisions: copied.Revisions}
+		if cohorts := r.readRevisions(ctx, f, &copied, limit); len(cohorts) > 1 {
+			c.judgement = r.compare(ctx, cohorts[1], cohorts[0])
+			c.text = c.verdict(cohorts[1].revision.Traffic, cohorts[0].revision.Traffic)
+		}
+		if c.outcome == worse {
+			if f.isOfCallers() {
+				c.text += " That was measured at " + f.place() + "."
+			}
+			return c
+		}
+		if i == 0 {
+			first = c
+		}
+	}
+	return first
 }
 
 // compare judges the rollout from one revision to another.

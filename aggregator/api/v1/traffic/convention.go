@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -32,8 +33,15 @@ type convention struct {
 	endpoints []string
 	// probes is a pattern for the values of endpoints that are left out.
 	probes string
-	// backends are the ways in which a proxy names the workload behind it.
+	// includesStreams is set if no label separates streams from other calls.
+	includesStreams bool
+	// mayBeRelayed is set if applications usually push the metrics to a collector, which is then scraped.
+	mayBeRelayed bool
+	// backends are the labels in which a proxy may name the workload behind it, in the way of naming.
 	backends []backend
+	naming   serving.Naming
+	// isOutbound is set if the series count the requests that their pod has sent.
+	isOutbound bool
 	// bucketsHint explains how to get buckets, if there are none by default.
 	bucketsHint string
 }
@@ -47,14 +55,11 @@ type status struct {
 // codes has patterns for the values of a status. If no value is known, the label means something else.
 type codes struct{ known, failed string }
 
-// A backend is a label that matches a pattern, in which NAMESPACE and NAME stand for those of a workload. Most proxies name
-// a Service, which is assumed to have the name of its workload. namespaceLabel is optional.
-type backend struct{ namespaceLabel, label, pattern string }
+// A backend has the labels with which a proxy names the receiver of requests. namespaceLabel is optional.
+type backend struct{ namespaceLabel, label string }
 
-// serviceBackends returns those of the label service, which a ServiceMonitor renames.
-func serviceBackends(pattern string) []backend {
-	return []backend{{"", "exported_service", pattern}, {"", "service", pattern}}
-}
+// serviceBackends has the label service, which a ServiceMonitor renames.
+var serviceBackends = []backend{{"", "exported_service"}, {"", "service"}}
 
 // requests returns the name of the metric that counts them.
 func (c convention) requests() string { return cmp.Or(c.counter, c.duration+"_count") }
@@ -64,6 +69,40 @@ func (c convention) statusLabels() (names []string) {
 		names = append(names, s.label)
 	}
 	return names
+}
+
+// failure returns the matchers for the requests that have failed according to one status.
+func (c convention) failure(s status) model.Matchers {
+	failed := model.Matchers{model.Matching(s.label, s.failed)}
+	if s.codes != errorTypes {
+		return failed
+	}
+	// ASP.NET Core also sets the type for an exception that a handler has turned into a client's error.
+	for _, label := range httpLabels(c.statuses) {
+		failed = failed.With(model.Not(model.Matching(label, "4..")))
+	}
+	return failed
+}
+
+// httpLabels returns the labels of the statuses that are HTTP codes.
+func httpLabels(statuses []status) (names []string) {
+	for _, s := range statuses {
+		if s.codes == httpCodes {
+			names = append(names, s.label)
+		}
+	}
+	return names
+}
+
+// withoutProbes returns the matchers that omit the usual probes by some labels.
+func (c convention) withoutProbes(endpoints []string) (ms model.Matchers) {
+	if c.probes == "" {
+		return nil
+	}
+	for _, label := range endpoints {
+		ms = append(ms, model.Not(model.Matching(label, c.probes)))
+	}
+	return ms
 }
 
 // seconds converts a value of the duration.
@@ -77,7 +116,11 @@ func (c convention) seconds(v float64) float64 {
 // openTelemetry returns a convention in each spelling of the exporters: with underscores or dots, and with or without the unit.
 func openTelemetry(dotted convention) (all []convention) {
 	escape := strings.NewReplacer(".", "_").Replace
-	escaped := convention{duration: escape(dotted.duration), inMilliseconds: dotted.inMilliseconds, probes: dotted.probes}
+	dotted.mayBeRelayed = true
+	escaped := dotted
+	escaped.duration = escape(dotted.duration)
+	escaped.statuses = nil
+	escaped.endpoints = nil
 	for _, s := range dotted.statuses {
 		escaped.statuses = append(escaped.statuses, status{escape(s.label), s.codes})
 	}

@@ -17,9 +17,9 @@ var (
 	errorTypes  = codes{known: `.+`, failed: `.+`}
 )
 
-// The endpoints of probes and scrapes, whose requests are left out.
+// The usual endpoints of probes and scrapes, whose requests are left out even if the pod does not declare them.
 const (
-	httpProbes = `/(healthz?|livez|readyz?|metrics|health/.*)`
+	httpProbes = `(/api|/-)?/(healthz?|healthy|health[-_]?check|livez|readyz?|metrics|health/.*)`
 	grpcProbes = `/?grpc.health.v1.Health(/.*)?`
 )
 
@@ -29,8 +29,8 @@ var (
 	usualEndpoints = []string{"handler", "route", "path", "uri", "url_rule", "exported_endpoint", portLabel}
 )
 
-// conventions lists the known metrics. If several count the same requests, the first is used: an application's own have
-// more detail than those of its sidecar. Each comment names the source of the facts.
+// conventions lists the known metrics. If several have the same figure, the first is used: an application's own metrics have
+// more detail than a proxy's. Each comment names the source of the facts.
 var conventions = slices.Concat(
 	// open-telemetry/semantic-conventions: the metrics of HTTP and RPC, and their migration guides.
 	openTelemetry(convention{
@@ -46,18 +46,18 @@ var conventions = slices.Concat(
 	openTelemetry(convention{
 		duration:  "rpc.server.call.duration",
 		statuses:  []status{{"rpc.response.status_code", grpcNames}, {"rpc.status_code", grpcNames}},
-		endpoints: []string{"rpc.method"}, probes: grpcProbes,
+		endpoints: []string{"rpc.method"}, probes: grpcProbes, includesStreams: true,
 	}),
 	openTelemetry(convention{
 		duration: "rpc.server.duration", inMilliseconds: true,
 		statuses:  []status{{"rpc.grpc.status_code", grpcNumbers}},
-		endpoints: []string{"rpc.method", "rpc.service"}, probes: grpcProbes,
+		endpoints: []string{"rpc.method", "rpc.service"}, probes: grpcProbes, includesStreams: true,
 	}),
 	// grpc/proposal: A66-otel-stats.md.
 	openTelemetry(convention{
 		duration:  "grpc.server.call.duration",
 		statuses:  []status{{"grpc.status", grpcNames}},
-		endpoints: []string{"grpc.method"}, probes: grpcProbes,
+		endpoints: []string{"grpc.method"}, probes: grpcProbes, includesStreams: true,
 	}),
 	[]convention{
 		{ // prometheus/client_golang: examples/middleware. Also prometheus-fastapi-instrumentator.
@@ -118,52 +118,6 @@ var conventions = slices.Concat(
 			counter: "grpc_server_handled_total", duration: "grpc_server_handling_seconds", where: model.Matchers{model.Matching("grpc_type", "unary|UNARY")},
 			statuses: []status{{"grpc_code", grpcGoNames}}, endpoints: []string{"grpc_method", "grpc_service"}, probes: grpcProbes,
 		},
-		{ // istio.io: reference/config/metrics. The code 0 usually means that the client has left.
-			proxy: "Istio", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
-			where:    model.Matchers{model.Equal("reporter", "destination")},
-			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
-		},
-		{ // The same, in ambient mode.
-			proxy: "Istio's waypoint", counter: "istio_requests_total", duration: "istio_request_duration_milliseconds", inMilliseconds: true,
-			where:    model.Matchers{model.Equal("reporter", "waypoint")},
-			statuses: []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}},
-			backends: []backend{{"destination_workload_namespace", "destination_workload", "NAME"}},
-		},
-		{ // linkerd.io: reference/proxy-metrics. 4191 is the proxy's own port.
-			proxy: "Linkerd", counter: "response_total", duration: "response_latency_ms", inMilliseconds: true,
-			where:    model.Matchers{model.Equal("direction", "inbound"), model.Not(model.Equal("target_port", "4191"))},
-			statuses: []status{{"classification", outcomes}, {"status_code", httpCodes}}, endpoints: []string{"route_name"}, probes: "probe",
-		},
-		{ // ingress-nginx: internal/ingress/metric/collectors/socket.go. Despite its help text, the duration is in seconds.
-			proxy: "ingress-nginx", counter: "nginx_ingress_controller_requests", duration: "nginx_ingress_controller_request_duration_seconds",
-			statuses: []status{{"status", httpCodes}}, endpoints: []string{"ingress"},
-			backends: []backend{
-				{"namespace", "service", "NAME"},
-				{"exported_namespace", "exported_service", "NAME"},
-				{"exported_namespace", "service", "NAME"},
-			},
-		},
-		{ // traefik: pkg/middlewares/metrics. For gRPC, it reports an error whenever the status is in a trailer.
-			proxy: "Traefik", counter: "traefik_service_requests_total", duration: "traefik_service_request_duration_seconds",
-			where:    model.Matchers{model.Equal("protocol", "http")},
-			statuses: []status{{"code", httpCodes}}, endpoints: []string{"exported_service", "service"},
-			backends: serviceBackends(`NAMESPACE-NAME-[^-]+@kubernetes(crd)?`),
-		},
-		{ // Kong: kong/plugins/prometheus/exporter.lua.
-			proxy: "Kong", counter: "kong_http_requests_total", duration: "kong_request_latency_ms", inMilliseconds: true,
-			statuses: []status{{"code", httpCodes}}, endpoints: []string{"route"},
-			backends: serviceBackends(`NAMESPACE[.]NAME[.][^.]+`),
-		},
-		{ // haproxy: addons/promex. It has only averages of durations.
-			proxy: "HAProxy", counter: "haproxy_backend_http_responses_total",
-			statuses: []status{{"code", httpCodes}}, endpoints: []string{"proxy"}, probes: "stats",
-			backends: []backend{{"", "proxy", `NAMESPACE_(svc_)?NAME_[^_]+`}},
-		},
-		{ // envoy: cluster_stats.rst, with the clusters of Contour and Envoy Gateway.
-			proxy: "Envoy", counter: "envoy_cluster_upstream_rq_xx", duration: "envoy_cluster_upstream_rq_time", inMilliseconds: true,
-			where:    model.Matchers{model.Matching("envoy_cluster_name", ".+_.+_[0-9]+|httproute/.+")},
-			statuses: []status{{"envoy_response_code_class", httpClasses}}, endpoints: []string{"envoy_cluster_name"},
-			backends: []backend{{"", "envoy_cluster_name", `NAMESPACE_NAME_[0-9]+|httproute/NAMESPACE/NAME/rule/.+`}},
-		},
 	},
+	proxies,
 )

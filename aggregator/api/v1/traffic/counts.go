@@ -96,6 +96,14 @@ func (c *counts) bounds() []float64 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.buckets)), func(bound float64) bool { return math.IsInf(bound, 1) })
 }
 
+// lowestBound returns 0 if there are no buckets.
+func (c *counts) lowestBound() float64 {
+	if bounds := c.bounds(); len(bounds) > 0 {
+		return bounds[0]
+	}
+	return 0
+}
+
 // highestBound returns 0 if there are no buckets.
 func (c *counts) highestBound() float64 { return slices.Max(append(c.bounds(), 0)) }
 
@@ -113,11 +121,18 @@ func (c *counts) bucketOfP95() (lower, upper float64) {
 // traffic converts the counts of a period to their API type.
 func (c *counts) traffic(f feed, p period.Period) *apiv1.Traffic {
 	p95, bound := c.p95()
-	return &apiv1.Traffic{
-		Metric: f.requests(), From: p.From, To: p.To,
+	t := &apiv1.Traffic{
+		Metric: f.requests(), Source: f.place(), From: p.From, To: p.To,
 		Count: int64(math.Round(min(c.requests, maxCount))), PerSecond: c.requests / float64(lengthOf(p)),
 		ErrorRatio: known(c.errorRatio()), Mean: known(c.mean()), P95: known(p95), P95Bound: bound,
 	}
+	if t.ErrorRatio != nil {
+		t.ErrorsSource = f.place()
+	}
+	if t.Mean != nil || t.P95 != nil {
+		t.LatencySource = f.place()
+	}
+	return t
 }
 
 // known returns nil for the values that JSON lacks.

@@ -10,11 +10,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// maxFeeds limits those of one request, each of which takes three queries, or six if it is scraped slowly.
-// New workloads add one for each step of [reader.presenceIn] at which some begin.
+// maxFeeds limits the pods' own metrics in one request. Each takes one query. It takes more only for new or slowly scraped
+// workloads, unusual probes, and streams.
 const maxFeeds = 32
 
 // A reading is what a feed has counted of one workload.
@@ -26,50 +25,51 @@ type reading struct {
 
 func (r reading) perSecond() float64 { return r.requests / float64(lengthOf(r.during)) }
 
-// detect returns the readings of each of some workloads in a namespace. The first is the one to use, because readings may count
-// the same requests. A proxy in front of a workload counts only if its pods report nothing.
+func (r reading) failuresPerSecond() float64 { return r.failed / float64(lengthOf(r.during)) }
+
+// detect returns the readings of each of some workloads in a namespace: from their pods, from collectors, and from proxies.
 func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p period.Period) map[*apiv1.Workload][]reading {
-	namespace := all[0].Namespace
 	var only *apiv1.Workload
 	if len(all) == 1 {
 		only = all[0]
 	}
 	found := map[*apiv1.Workload][]reading{}
-	read := func(f feed, workloads []*apiv1.Workload) {
-		for w, one := range r.readFeed(ctx, f, only, workloads, p) {
-			found[w] = append(found[w], one)
-		}
-	}
-	followed := r.conventionsIn(ctx, namespace, only, p)
-	hasTwins := len(followed) > 0 && r.hasTwinServices(ctx, namespace, only, p)
-	for _, c := range followed {
-		f := ownFeed(c, namespace)
-		f.hasTwinServices = hasTwins
-		read(f, all)
-	}
-	silent := slices.DeleteFunc(slices.Clone(all), func(w *apiv1.Workload) bool { return len(found[w]) > 0 })
-	for _, c := range conventions {
-		if len(silent) > 0 && len(c.backends) > 0 && r.store.MayHave(namespace, c.requests()) {
-			for _, f := range backendFeeds(c, namespace, r.trusted) {
-				read(f, silent)
+	for _, f := range slices.Concat(r.ownFeeds(ctx, all[0].Namespace, only, p), r.relayedFeeds(ctx, only, all, p), r.callerFeeds(all)) {
+		f.streams = r.streamsOf(ctx, f, only, p.To)
+		for _, group := range r.groupByProbes(ctx, f, only, all, p) {
+			f.probed = group.probed
+			for w, one := range r.readFeed(ctx, f, only, group.workloads, p) {
+				found[w] = append(found[w], one)
 			}
 		}
 	}
-	for _, readings := range found {
-		sortReadings(readings)
-	}
 	return found
+}
+
+// ownFeeds returns the feeds that the pods of a workload serve, or the pods of the namespace if w is nil.
+func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) (all []feed) {
+	followed := r.conventionsIn(ctx, namespace, w, p)
+	if len(followed) == 0 {
+		return nil
+	}
+	scraped := r.scrapesIn(ctx, namespace, w, p)
+	for _, c := range followed {
+		f := ownFeed(c, namespace)
+		f.scrapes = scraped
+		if c.mayBeRelayed {
+			f.scope = f.scope.With(scraped.withoutRelayed()...)
+		}
+		all = append(all, f)
+	}
+	return all
 }
 
 // readFeed returns the readings of those workloads that have one. only is nil unless the request is for a single workload.
 // A workload that is scraped too rarely for the period gets a longer one.
 func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) map[*apiv1.Workload]reading {
-	byPeriod := map[period.Period]tally{p: r.tallies(ctx, f, only, p, 1)[0]}
-	present := r.presenceIn(ctx, f, only, p)
-	if len(byPeriod[p])+len(present) == 0 {
-		return nil
-	}
-	slowOwners := r.slowOwners(ctx, f, only, p, present)
+	whole := r.tallies(ctx, f, only, p, 1)[0]
+	byPeriod := map[period.Period]tally{p: whole}
+	var present presence
 	found := map[*apiv1.Workload]reading{}
 	var slow []*apiv1.Workload
 	for _, w := range all {
@@ -77,12 +77,26 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 			r.err = cmp.Or(r.err, ctx.Err())
 			return found
 		}
-		isOwn := model.Matching(f.ownerLabel(), f.ownerPattern(w)).Matches
-		if slices.ContainsFunc(slowOwners, isOwn) {
-			slow = append(slow, w)
+		if len(whole) == 0 || f.ownerPattern(w) == "" {
 			continue
 		}
-		during := present.trim(p, isOwn)
+		isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
+		during := p
+		switch whole.ageOf(isOwn, f.scrapes) {
+		case absent:
+			continue
+		case rarelyScraped:
+			if lengthOf(p) < slowWindow {
+				slow = append(slow, w)
+				continue
+			}
+		case young:
+			if present == nil {
+				present = r.presenceIn(ctx, f, only, p)
+			}
+			during = present.trim(p, isOwn)
+		case established:
+		}
 		if during.Empty() {
 			continue
 		}
@@ -100,15 +114,15 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 	return found
 }
 
-// conventionsIn returns those that the pods of a workload follow, or those of the namespace if w is nil.
+// conventionsIn returns the conventions that the pods of a workload follow, or the pods of the namespace if w is nil.
 func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) []convention {
 	if r.err != nil {
 		return nil
 	}
 	ms := model.Matchers{requestMetrics(), model.Equal(model.NamespaceLabel, namespace), model.Matching(model.PodLabel, podPattern(w))}
-	names, lacks, err := r.store.Metrics(ctx, ms, p)
+	names, lacks, err := r.Store.Metrics(ctx, ms, p)
 	r.err = err
-	all := conventionsOf(names)
+	all := slices.DeleteFunc(conventionsOf(names), func(c convention) bool { return c.isOutbound })
 	if len(all) == 0 { // Otherwise the queries of the feeds report what they lack.
 		r.note(lacks)
 	}
@@ -117,34 +131,4 @@ func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.W
 		return all[:maxFeeds]
 	}
 	return all
-}
-
-// hasTwinServices returns that field of the feeds of a workload, or of the namespace if w is nil.
-func (r *reader) hasTwinServices(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) (found bool) {
-	scraped := over("present_over_time", ownFeed(convention{}, namespace).selector(w, nil), targets.Up, lengthOf(p))
-	text := fmt.Sprintf("count by (pod, job) (group by (pod, job, service) (%s)) > 1", scraped)
-	r.withoutLacks(func() { found = len(r.query(ctx, text, p, 1)) > 0 })
-	return found
-}
-
-// sortReadings moves the readings with errors and latency to the front, unless they miss most requests, as that of a port
-// for administrators does.
-func sortReadings(all []reading) {
-	var busiest float64
-	for _, r := range all {
-		busiest = max(busiest, r.perSecond())
-	}
-	merit := func(r reading) (points int) {
-		if r.perSecond() >= busiest/2 {
-			points += 4
-		}
-		if r.hasStatus {
-			points += 2
-		}
-		if r.timed > 0 {
-			points++
-		}
-		return points
-	}
-	slices.SortStableFunc(all, func(a, b reading) int { return cmp.Compare(merit(b), merit(a)) })
 }

@@ -1,17 +1,16 @@
-// Package traffic adds requests, errors and latency to workloads, and judges their rollouts by them. It reads the
-// applications' own metrics with PromQL.
+// Package traffic adds requests, errors and latency to workloads, and finds the workloads whose requests fail and the rollouts
+// that have made them worse. It reads the metrics of applications and proxies with PromQL.
 //
-//	conventions.go  the known metrics of requests
-//	feed.go         the series of a convention that describe some workloads
-//	detect.go       the choice of one feed for each workload
-//	tally.go        what a feed has counted in some time
-//	presence.go     when it has had series
-//	charts.go       the PromQL of a workload's charts
-//	revisions.go    the pods and the time of each revision
-//	compare.go      the samples around a rollout
-//	judge.go        whether a rollout has made things worse
-//	verdict.go      the same in words
-//	rollouts.go     the search for such rollouts, for the list of problems
+// A convention describes a known metric (conventions.go, proxies.go). A feed is the part of its series that describes some
+// workloads: those of their pods (feed.go), of a collector (relayed.go), or of a proxy in front of them (backends.go). Probes
+// and streams are left out (probes.go, streams.go). What a feed has counted of one workload is a reading (detect.go, tally.go).
+// Each figure is taken from one reading (choice.go).
+//
+//	source.go     a workload's figures, with its charts (charts.go) and notes (notes.go)
+//	compare.go    the comparison of two revisions (revisions.go), its judgement (judge.go) and its words (verdict.go)
+//	failures.go   the periodic check for failing requests: the search (search.go), and the judgement of its suspects (failing.go)
+//	rollouts.go   the periodic check for bad rollouts
+//	checks.go     the results of both, for problems and alerts
 //
 // Times are in Unix seconds. As in PromQL, a period here excludes its start and includes its end.
 package traffic

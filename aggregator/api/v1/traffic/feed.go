@@ -2,7 +2,8 @@ package traffic
 
 import (
 	"cmp"
-	"strings"
+	"maps"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -15,70 +16,70 @@ import (
 type feed struct {
 	convention
 	namespace string
-	// backend is zero if the series are those of the workloads' own pods.
-	backend backend
 	// scope selects the series of the namespace.
 	scope model.Matchers
-	// hasTwinServices is set if one job scrapes a pod through several Services.
-	hasTwinServices bool
+	// ownerLabel shows which workload a series describes.
+	ownerLabel string
+	// patterns matches the values of ownerLabel for each workload, and anyOwner for all of them. They are unset if the values
+	// are the names of pods.
+	patterns map[state.Owner]string
+	anyOwner string
+	// scrapes describes the targets, if the series are scraped from the workloads' own pods.
+	scrapes scrapes
 	// isSlow is set if a rate needs slowWindow.
 	isSlow bool
+	// probed has the endpoints that get only probes and scrapes, and streams the methods whose duration is no latency.
+	probed  endpointSet
+	streams []string
 }
 
-// ownFeed returns that of the pods in a namespace.
+// ownFeed returns the feed that the pods of a namespace serve themselves.
 func ownFeed(c convention, namespace string) feed {
-	return feed{convention: c, namespace: namespace, scope: model.Matchers{model.Equal(model.NamespaceLabel, namespace)}}
+	return feed{convention: c, namespace: namespace, scope: model.Matchers{model.Equal(model.NamespaceLabel, namespace)}, ownerLabel: model.PodLabel}
 }
 
-// backendFeeds returns those in which a proxy reports on a namespace. It must run there or be trusted, or else a tenant could
-// forge another's requests.
-func backendFeeds(c convention, namespace string, trusted []string) (all []feed) {
-	proxies := model.OneOf(model.NamespaceLabel, append([]string{namespace}, trusted...))
-	for _, b := range c.backends {
-		f := feed{convention: c, namespace: namespace, backend: b}
-		if b.namespaceLabel != model.NamespaceLabel {
-			f.scope = model.Matchers{proxies}
-		}
-		if b.namespaceLabel != "" {
-			f.scope = f.scope.With(model.Equal(b.namespaceLabel, namespace))
-		}
-		all = append(all, f)
-	}
-	return all
+func ownerOf(w *apiv1.Workload) state.Owner {
+	return state.Owner{Kind: state.Kind(w.Kind), Name: w.Name}
 }
 
-func (f feed) isOfPods() bool { return f.backend == backend{} }
+// isOfPods reports whether the series are scraped from the workloads' pods.
+func (f feed) isOfPods() bool { return f.ownerLabel == model.PodLabel }
 
-// scrapeLabels returns those that tell apart the targets of a pod that is scraped twice.
+// namesPods reports whether each series names the pod that has served its requests.
+func (f feed) namesPods() bool { return f.patterns == nil }
+
+// isOfCallers reports whether the requests are counted before they reach the pods.
+func (f feed) isOfCallers() bool { return len(f.backends) > 0 && !f.isOfPods() }
+
+// place returns where the requests are counted.
+func (f feed) place() string { return cmp.Or(f.proxy, apiv1.Application) }
+
+// scrapeLabels returns the labels that distinguish the targets of a pod that is scraped twice.
 func (f feed) scrapeLabels() []string {
-	if f.hasTwinServices { // Otherwise the label may be the application's own.
-		return []string{targets.JobLabel, "service"}
+	if f.scrapes.hasTwinServices { // Otherwise the label may be the application's own.
+		return []string{targets.JobLabel, serviceLabel}
 	}
 	return []string{targets.JobLabel}
 }
 
-// ownerLabel returns the label that shows which workload a series describes.
-func (f feed) ownerLabel() string { return cmp.Or(f.backend.label, model.PodLabel) }
-
-// ownerPattern returns a pattern for that label's values in a workload, or in any if w is nil.
+// ownerPattern returns a pattern for the values of ownerLabel in a workload, or in any if w is nil. It is empty if the feed does
+// not describe the workload.
 func (f feed) ownerPattern(w *apiv1.Workload) string {
-	if f.isOfPods() {
+	switch {
+	case f.namesPods():
 		return podPattern(w)
+	case w == nil:
+		return f.anyOwner
 	}
-	name := ".+"
-	if w != nil {
-		name = literal(w.Name)
-	}
-	return strings.NewReplacer("NAMESPACE", literal(f.namespace), "NAME", name).Replace(f.backend.pattern)
+	return f.patterns[ownerOf(w)]
 }
 
-// selector returns the matchers for the requests of a workload, or of all if w is nil. It omits the probes by some labels.
+// selector returns the matchers for the requests of a workload, or of all if w is nil. It omits the usual probes by some labels.
 func (f feed) selector(w *apiv1.Workload, endpoints []string) model.Matchers {
-	s := f.scope.With(model.Matching(f.ownerLabel(), f.ownerPattern(w))).With(f.where...)
-	if f.probes != "" {
-		for _, label := range endpoints {
-			s = s.With(model.Not(model.Matching(label, f.probes)))
-		}
+	s := f.scope.With(model.Matching(f.ownerLabel, f.ownerPattern(w))).With(f.where...).With(f.withoutProbes(endpoints)...)
+	byLabel := f.probed.byLabel()
+	for _, label := range slices.Sorted(maps.Keys(byLabel)) {
+		s = s.With(model.Not(model.AnyOf(label, byLabel[label]...)))
 	}
 	return s
 }
@@ -117,9 +118,14 @@ func podPattern(w *apiv1.Workload) string {
 	return name + "-([0-9]+|(" + hashPattern + "-)?" + randomPattern + ")"
 }
 
+// podsOf returns the matchers for the series of a workload's pods.
+func podsOf(w *apiv1.Workload) model.Matchers {
+	return model.Matchers{model.Equal(model.NamespaceLabel, w.Namespace), model.Matching(model.PodLabel, podPattern(w))}
+}
+
 // namesRevisions reports whether the series of a workload show their revision, in the names of their pods.
 func (f feed) namesRevisions(w *apiv1.Workload) bool {
 	const argoRollout = "Rollout"
 	hasReplicaSets := w.Kind == string(state.KindDeployment) || w.Kind == argoRollout
-	return f.isOfPods() && hasReplicaSets && len(w.Name) <= maxUncut
+	return f.namesPods() && hasReplicaSets && len(w.Name) <= maxUncut
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -36,8 +35,8 @@ func (s *Rollouts) find(ctx context.Context, of rollout) finding {
 func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) finding {
 	now := time.Now()
 	p := period.Period{From: of.at - warmUp - sampleLength, To: now.Unix()}
-	w := &apiv1.Workload{Namespace: of.namespace, Kind: string(of.workload.Kind), Name: of.workload.Name}
-	r := &reader{store: s.Store, trusted: s.Trusted}
+	w := &apiv1.Workload{Namespace: of.workload.Namespace, Kind: string(of.workload.Kind), Name: of.workload.Name}
+	r := &reader{Inputs: s.cfg.Inputs}
 	readings := r.detect(ctx, []*apiv1.Workload{w}, lastOf(p, currentLength))[w]
 	hasPresent := r.err == nil && len(r.lacks) == 0
 	if len(readings) == 0 { // A bad revision may have stopped serving its metrics.
@@ -48,18 +47,14 @@ func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) findin
 		return found
 	}
 	var hasRevisions bool
-	w.Revisions, hasRevisions = r.revisionsIn(ctx, s.Revisions, w, p)
-	cohorts := r.readRevisions(ctx, readings[0].feed, w, 2)
-	j := judgement{outcome: tooFew}
-	if len(cohorts) == 2 {
-		j = r.compare(ctx, cohorts[1], cohorts[0])
-	}
+	w.Revisions, hasRevisions = r.revisionsIn(ctx, s.cfg.Revisions, w, p)
+	j := r.compareRevisions(ctx, choose(readings).judged(), w, 2)
 	isComplete := hasRevisions && len(r.lacks) == 0
 	switch {
 	case r.err != nil:
 		return finding{verdict: last.verdict, expires: now}
 	case j.outcome == worse:
-		return finding{verdict: j.verdict(cohorts[1].revision.Traffic, cohorts[0].revision.Traffic), isKnown: true, expires: now.Add(shortUse)}
+		return finding{verdict: j.text, isKnown: true, expires: now.Add(shortUse)}
 	case !hasPresent, j.outcome < notWorse && !isComplete:
 		return finding{verdict: last.verdict, expires: now.Add(shortUse)}
 	case of.age() < sampleLength*time.Second:
@@ -70,21 +65,15 @@ func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) findin
 	return finding{isKnown: true, expires: now.Add(longUse)}
 }
 
-// findings returns the cache of findings.
-func (s *Rollouts) findings() *bounded.Map[rollout, finding] {
-	s.once.Do(func() { s.cache = bounded.NewMap[rollout, finding](maxFindings, recentRollout) })
-	return s.cache
-}
-
 func (s *Rollouts) recall(of rollout) finding {
-	f, _ := s.findings().Get(of)
+	f, _ := s.cache.Get(of)
 	return f
 }
 
 // remember caches a finding. If there is no room, it drops the outdated findings. For a problem, it then drops all findings
 // that are no problems, because a problem must remain when its next examination fails.
 func (s *Rollouts) remember(of rollout, f finding) {
-	cache := s.findings()
+	cache := s.cache
 	if cache.Put(of, f, 1) {
 		return
 	}

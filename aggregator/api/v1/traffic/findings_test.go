@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 func TestFullCacheOfFindingsKeepsProblems(t *testing.T) {
-	var s Rollouts
-	numbered := func(i int) rollout { return rollout{namespace: fmt.Sprint(i), at: time.Now().Unix()} }
+	s := newRollouts(Config{})
+	numbered := func(i int) rollout { return rollout{workload: state.Ref{Name: fmt.Sprint(i)}, at: time.Now().Unix()} }
 	first, last := numbered(-1), numbered(-2)
 	s.remember(first, finding{verdict: "errors"})
 	for i := range maxFindings {

@@ -71,7 +71,7 @@ func verdicts(t *testing.T, c climate, dice *rand.Rand, ages []int64, check func
 			{Name: "bbbbbbbb", First: epoch, Last: epoch + rolloutEnd},
 			{Name: "cccccccc", First: epoch + rolloutAt, Last: epoch + rolloutEnd + 60*age, Current: true, Previous: "bbbbbbbb"},
 		}
-		r := &reader{store: m}
+		r := &reader{Inputs: m.inputs()}
 		f := ownFeed(conventionsOf([]string{"http_requests_total"})[0], "shop")
 		f.endpoints = nil // Their patterns would take most of the time.
 		cohorts := r.readRevisions(t.Context(), f, &w, 2)

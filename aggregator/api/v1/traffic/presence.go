@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -12,14 +11,14 @@ import (
 // presenceStep is the precision of a [presence] in seconds: the usual interval of scrapes.
 const presenceStep = 30
 
-// A presence has the part of a period from the first to the last series of each owner; see [feed.ownerLabel].
+// A presence has the part of a period from the first to the last series of each owner; see ownerLabel in [feed].
 type presence map[string]period.Period
 
 // presenceIn returns that of a workload, or of all if w is nil.
 func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) presence {
 	parts := max(1, min(lengthOf(p), sampleLength)/presenceStep)
 	firstStep := p.To - (parts-1)*(lengthOf(p)/parts)
-	text := aggregation("group", []string{f.ownerLabel()}, f.selector(w, f.endpoints).Selector(f.requests()))
+	text := aggregation("group", []string{f.ownerLabel}, f.selector(w, f.endpoints).Selector(f.requests()))
 	found := presence{}
 	r.withoutLacks(func() {
 		for _, series := range r.query(ctx, text, p, int(parts)) {
@@ -27,7 +26,7 @@ func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p pe
 			if seen.From == firstStep {
 				seen.From = p.From
 			}
-			found[series.Metric.Get(f.ownerLabel())] = seen
+			found[series.Metric.Get(f.ownerLabel)] = seen
 		}
 	})
 	return found
@@ -50,21 +49,4 @@ func (s presence) trim(p period.Period, isSelected func(owner string) bool) peri
 		return period.Period{}
 	}
 	return p
-}
-
-// slowOwners returns those that are present throughout a period, but are scraped too rarely for a rate over minWindow.
-func (r *reader) slowOwners(ctx context.Context, f feed, w *apiv1.Workload, p period.Period, present presence) (owners []string) {
-	if lengthOf(p) >= slowWindow {
-		return nil
-	}
-	scrapes := aggregation("max", []string{f.ownerLabel()}, over("count_over_time", f.selector(w, f.endpoints), f.requests(), lengthOf(p)))
-	text := fmt.Sprintf("%s <= %d", scrapes, 2*lengthOf(p)/minWindow)
-	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, text, p, 1) {
-			if owner := series.Metric.Get(f.ownerLabel()); present[owner] == p {
-				owners = append(owners, owner)
-			}
-		}
-	})
-	return owners
 }

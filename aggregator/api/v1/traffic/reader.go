@@ -9,27 +9,43 @@ import (
 
 	engine "github.com/prometheus/prometheus/promql"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // A reader runs the queries of one request. After the first error, it returns no series.
 type reader struct {
-	store Store
-	// trusted lists the namespaces whose proxies may report on others.
-	trusted []string
+	Inputs
 	// lacks describes the missing data.
 	lacks []string
 	err   error
+	// described caches the objects of each workload.
+	described map[*apiv1.Workload]serving.Workload
+	// These are set only in a request for one workload. mixedPath is a path that serves both clients and many probes.
+	// hasSharedJob is set if other pods send their series to a collector under the same job.
+	mixedPath    string
+	hasSharedJob bool
+}
+
+func (r *reader) describeObjects(w *apiv1.Workload) serving.Workload {
+	if r.described == nil {
+		r.described = map[*apiv1.Workload]serving.Workload{}
+	}
+	described, ok := r.described[w]
+	if !ok {
+		described = r.Objects.Workload(w.Namespace, ownerOf(w))
+		r.described[w] = described
+	}
+	return described
 }
 
 func (r *reader) query(ctx context.Context, text string, p period.Period, parts int) engine.Matrix {
 	if r.err != nil {
 		return nil
 	}
-	matrix, lacks, err := r.store.Range(ctx, text, p, parts)
+	matrix, lacks, err := r.Store.Range(ctx, text, p, parts)
 	r.err = err
 	r.note(lacks)
 	return matrix
@@ -66,8 +82,7 @@ type Revisions interface {
 // revisionsIn returns the revisions of a workload in a period, and reports whether none can be missing.
 func (r *reader) revisionsIn(ctx context.Context, from Revisions, w *apiv1.Workload, p period.Period) (_ []apiv1.Revision, isWhole bool) {
 	deadline, _ := ctx.Deadline()
-	owner := state.Owner{Kind: state.Kind(w.Kind), Name: w.Name}
-	all, covered, err := from.Revisions(ctx, apiv1.WorkloadRequest{Namespace: w.Namespace, Workload: owner, From: p.From, To: p.To, Timeout: time.Until(deadline)})
+	all, covered, err := from.Revisions(ctx, apiv1.WorkloadRequest{Namespace: w.Namespace, Workload: ownerOf(w), From: p.From, To: p.To, Timeout: time.Until(deadline)})
 	r.err = cmp.Or(r.err, err)
 	return all, covered.Whole()
 }

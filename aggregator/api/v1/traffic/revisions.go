@@ -130,13 +130,13 @@ func (r *reader) readCohort(ctx context.Context, c *cohort) {
 func (r *reader) cpuPerRequest(ctx context.Context, c *cohort, t tally) float64 {
 	var seconds float64
 	measured := map[string]bool{}
-	s := c.feed.scope.With(model.Matching(model.PodLabel, podPattern(c.workload)), model.Present(model.ContainerLabel))
+	s := podsOf(c.workload).With(model.Present(model.ContainerLabel))
 	text := aggregation("sum", []string{model.PodLabel}, over("increase", s, "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
 	// The kubelet's newest measurement is too old for increase to extrapolate it.
 	lag := min(kubeletLag, c.sampled.From-c.revision.First)
 	for _, series := range r.query(ctx, text, period.Period{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {
 		pod := series.Metric.Get(model.PodLabel)
-		if c.has(pod) && t[reporter{pod, pod}] != nil {
+		if c.has(pod) && t.isCounted(reporter{pod, pod}) {
 			measured[pod] = true
 			seconds += series.Floats[0].F
 		}
@@ -146,7 +146,11 @@ func (r *reader) cpuPerRequest(ctx context.Context, c *cohort, t tally) float64 
 
 // readRevisions reads the last revisions, up to some number, and returns the newest first.
 func (r *reader) readRevisions(ctx context.Context, f feed, w *apiv1.Workload, limit int) (all []*cohort) {
-	for i, revision := range lastRevisions(w, limit) {
+	revisions := lastRevisions(w, limit)
+	if len(revisions) > 1 {
+		f.streams = r.streamsSince(ctx, f, w, revisions[0].First)
+	}
+	for i, revision := range revisions {
 		c := newCohort(f, w, revision, i == 0)
 		r.readCohort(ctx, c)
 		all = append(all, c)

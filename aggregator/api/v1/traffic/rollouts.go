@@ -3,10 +3,8 @@ package traffic
 import (
 	"context"
 	"fmt"
-	"log/slog"
+	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,7 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -24,117 +22,124 @@ import (
 const (
 	// recentRollout is how long a rollout may be a problem.
 	recentRollout = 12 * time.Hour
+	// listEvery is the interval at which the rollouts are listed, and the findings that have expired are renewed.
+	listEvery = 30 * time.Second
 	// A finding is used for shortUse if it is a problem or its rollout is new, and otherwise for longUse.
-	shortUse, longUse = time.Minute, 5 * time.Minute
-	// parallelRollouts limits those that one search examines at a time.
-	parallelRollouts = 4
-	// maxFindings limits the memory of all scopes to about 4 MiB.
+	shortUse, longUse = 50 * time.Second, 5 * time.Minute
+	// maxFindings limits their memory to about 4 MiB.
 	maxFindings = 8192
 )
 
-// Rollouts finds the recent ones that have raised errors or latency. It is safe for concurrent use, and must not be copied.
+// Rollouts finds the recent rollouts that have raised errors or latency. It is safe for concurrent use.
 type Rollouts struct {
-	// Policy is that of the next three fields.
-	Policy    query.Policy
-	Events    apiv1.Events
-	Revisions Revisions
-	// Store and Trusted are as in [Source], but Store is required.
-	Store   Store
-	Trusted []string
-	// Log receives panics.
-	Log *slog.Logger
-
-	once  sync.Once
-	cache *bounded.Map[rollout, finding]
+	cfg    Config
+	cache  *bounded.Map[rollout, finding]
+	report latest[rolloutReport]
 }
 
-// A rollout is one as the callers with some rights see it.
+func newRollouts(cfg Config) *Rollouts {
+	return &Rollouts{cfg: cfg, cache: bounded.NewMap[rollout, finding](maxFindings, recentRollout)}
+}
+
+// A rolloutReport is the result of one check. It is immutable.
+type rolloutReport struct {
+	// last has the time of each workload's last rollout.
+	last      map[state.Ref]int64
+	regressed map[state.Ref]problems.Regression
+	// undecided has the workloads whose rollouts could not be judged.
+	undecided map[state.Ref]bool
+	// lacks is a clause, if the list of rollouts is incomplete.
+	lacks string
+}
+
 type rollout struct {
-	scope, namespace string
-	workload         state.Owner
-	at               int64
+	workload state.Ref
+	at       int64
 }
 
 func (r rollout) age() time.Duration { return time.Since(time.Unix(r.at, 0)) }
 
-// Scope identifies the trusted namespaces that the caller may see. A finding may rest on their proxies.
-func (s *Rollouts) Scope(ctx context.Context) (string, error) {
-	var visible []string
-	for _, namespace := range s.Trusted {
-		grant, err := s.Policy.Scope(ctx).Objects(ctx, query.Subject{Pods: true, Namespace: namespace})
-		if err != nil {
-			return "", err
-		}
-		if grant.Has(namespace) {
-			visible = append(visible, namespace)
+// Run checks the rollouts until ctx ends.
+func (s *Rollouts) Run(ctx context.Context) {
+	if !awaitReady(ctx, s.cfg.Ready) {
+		return
+	}
+	for {
+		limited, cancel := context.WithTimeout(ctx, checkTimeout)
+		s.report.Store(s.check(limited))
+		cancel()
+		if !sleep.UntilTick(ctx, listEvery) {
+			return
 		}
 	}
-	return strings.Join(visible, ","), nil
 }
 
-// Regressions returns those that a request selects. scope is from [Rollouts.Scope]. lacks describes what is
-// unknown, or is empty. What the timeout leaves unexamined comes first in the next call.
-func (s *Rollouts) Regressions(ctx context.Context, scope string, q apiv1.ProblemRequest) (all []problems.Regression, lacks string, _ error) {
-	deadline := time.Now().Add(q.Timeout)
-	recent, lacks, err := s.list(ctx, scope, q)
-	if err != nil {
-		return nil, "", err
+// lastOf returns the time of a workload's last rollout, or 0 if that is not recent.
+func (s *Rollouts) lastOf(workload state.Ref) int64 {
+	if report := s.report.Load(); report != nil {
+		return report.last[workload]
 	}
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	slices.SortStableFunc(recent, func(a, b rollout) int { return s.recall(a).expires.Compare(s.recall(b).expires) })
-	found := make([]finding, len(recent))
+	return 0
+}
+
+// check judges the rollouts that are old enough. What the timeout leaves unexamined comes first in the next check.
+func (s *Rollouts) check(ctx context.Context) *rolloutReport {
+	next := s.list(ctx)
+	var due []rollout
+	for _, workload := range slices.SortedFunc(maps.Keys(next.last), state.Ref.Compare) {
+		if one := (rollout{workload, next.last[workload]}); one.age() >= (warmUp+minJudged)*time.Second {
+			due = append(due, one)
+		}
+	}
+	slices.SortStableFunc(due, func(a, b rollout) int { return s.recall(a).expires.Compare(s.recall(b).expires) })
+	found := make([]finding, len(due))
 	var workers errgroup.Group
-	workers.SetLimit(parallelRollouts)
-	for i, one := range recent {
+	workers.SetLimit(parallelChecks)
+	for i, one := range due {
 		workers.Go(func() error {
-			return obs.Guard(s.Log, func() error {
+			return obs.Guard(s.cfg.Log, func() error {
 				found[i] = s.find(ctx, one)
 				return nil
 			})
 		})
 	}
-	if err := workers.Wait(); err != nil {
-		return nil, "", err
-	}
-	var unknown []string
-	for i, one := range recent {
-		if found[i].verdict != "" {
-			all = append(all, problems.Regression{Namespace: one.namespace, Workload: one.workload, At: one.at, Verdict: found[i].verdict})
-		} else if !found[i].isKnown {
-			unknown = append(unknown, one.namespace+"/"+one.workload.Name)
+	_ = workers.Wait() // The finding of an examination that has panicked is not known.
+	for i, one := range due {
+		w := one.workload
+		owner := state.Owner{Kind: w.Kind, Name: w.Name}
+		isGone := s.cfg.Objects.Unknown() == "" && s.cfg.Objects.Workload(w.Namespace, owner).OldestPod == 0
+		switch {
+		case isGone:
+		case found[i].verdict != "":
+			next.regressed[w] = problems.Regression{Namespace: w.Namespace, Workload: owner, At: one.at, Verdict: found[i].verdict}
+		case !found[i].isKnown:
+			next.undecided[w] = true
 		}
 	}
-	if len(unknown) > 0 {
-		lacks = fmt.Sprintf("the requests around %s could not be read in time or in full, such as that of %s", obs.Count(len(unknown), "rollout"), slices.Min(unknown))
-	}
-	return all, lacks, nil
+	return next
 }
 
-// list returns the last rollout of each workload, if it is recent but old enough to judge. The newest comes first.
-func (s *Rollouts) list(ctx context.Context, scope string, q apiv1.ProblemRequest) (all []rollout, lacks string, _ error) {
+// list returns a report with only the last rollout of each workload. If the query fails, these are the rollouts of the last report.
+func (s *Rollouts) list(ctx context.Context) *rolloutReport {
+	next := &rolloutReport{last: map[state.Ref]int64{}, regressed: map[state.Ref]problems.Regression{}, undecided: map[state.Ref]bool{}}
 	now := time.Now()
 	during := period.Period{From: now.Add(-recentRollout).Unix(), To: now.Unix() + 1}
 	request := events.Request{Period: during, Types: []events.Type{events.Rollout}, Limit: events.MaxLimit}
 	// A rollout in unwatched time is listed at the end of that time, so the coverage does not matter.
-	list, _, err := s.Events.Select(ctx, apiv1.EventRequest{Request: request, Namespace: q.Namespace, Name: q.Workload.Name, Timeout: q.Timeout})
+	list, _, err := s.cfg.Events.Select(ctx, apiv1.EventRequest{Request: request, Timeout: checkTimeout})
 	if err != nil {
-		return nil, "", err
+		next.lacks = "the rollouts could not be listed"
+		if report := s.report.Load(); report != nil {
+			next.last = report.last
+		}
+		return next
 	}
 	if list.Total > len(list.Events) {
-		lacks = fmt.Sprintf("only the last %d of %d rollouts were read", len(list.Events), list.Total)
+		next.lacks = fmt.Sprintf("only the last %d of %d rollouts were read", len(list.Events), list.Total)
 	}
-	seen := map[rollout]bool{}
 	for _, e := range list.Events {
-		one := rollout{scope: scope, namespace: e.Namespace, workload: state.Owner{Kind: e.Kind, Name: e.Name}}
-		if seen[one] {
-			continue
-		}
-		seen[one] = true
-		one.at = e.Time
-		if one.age() >= (warmUp+minJudged)*time.Second {
-			all = append(all, one)
-		}
+		workload := state.Ref{Kind: e.Kind, Namespace: e.Namespace, Name: e.Name}
+		next.last[workload] = max(next.last[workload], e.Time)
 	}
-	return all, lacks, nil
+	return next
 }

@@ -8,27 +8,17 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // currentLength is the time that the figures of a whole workload cover, in seconds.
 const currentLength = 5 * 60
-
-// How to get traffic, in one line each.
-const (
-	scrapingHint = "To see requests, errors and latency, turn on scraping with scrape.enabled=true."
-	metricsHint  = "To see requests, errors and latency, serve a histogram such as http_request_duration_seconds with the label code"
-)
 
 // A Source implements [apiv1.Workloads]. It is safe for concurrent use.
 type Source struct {
 	// Workloads reports everything but the traffic, and authorizes the request.
 	Workloads apiv1.Workloads
 	Revisions Revisions
-	// Store is nil if scraping is off.
-	Store Store
-	// Trusted lists the namespaces whose proxies may report on others.
-	Trusted []string
+	Inputs
 }
 
 // Select adds the traffic to the workloads of a namespace. A failure to read it is only a warning.
@@ -48,7 +38,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	r := &reader{store: s.Store, trusted: s.Trusted}
+	r := &reader{Inputs: s.Inputs}
 	end := min(q.To, time.Now().Unix())
 	p := period.Period{From: min(q.From, end-currentLength), To: end}
 	if isSingle {
@@ -71,7 +61,7 @@ func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p pe
 		all = append(all, &workloads[i])
 	}
 	for w, readings := range r.detect(ctx, all, p) {
-		w.Traffic = readings[0].traffic(readings[0].feed, readings[0].during)
+		w.Traffic = choose(readings).traffic()
 	}
 }
 
@@ -80,7 +70,7 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p p
 	current := lastOf(p, currentLength)
 	readings := r.detect(ctx, []*apiv1.Workload{w}, current)[w]
 	if len(readings) > 0 {
-		w.Traffic = readings[0].traffic(readings[0].feed, readings[0].during)
+		w.Traffic = choose(readings).traffic()
 	} else if current != p {
 		r.withoutLacks(func() { readings = r.detect(ctx, []*apiv1.Workload{w}, p)[w] })
 	}
@@ -88,24 +78,50 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p p
 		return
 	}
 	if len(readings) == 0 {
-		if len(r.lacks) == 0 {
+		r.noteUnattributed(ctx, w, nil, current)
+		if len(r.lacks) == 0 && len(w.TrafficNotes) == 0 {
 			w.TrafficNotes = []string{r.whyNoTraffic(ctx, w, current)}
 		}
 		return
 	}
-	s.compareRevisions(ctx, r, readings[0].feed, w, p)
-	// Each chart has its own warnings.
-	r.withoutLacks(func() { r.addCharts(ctx, readings[0], w, p) })
+	chosen := choose(readings)
+	s.addVerdict(ctx, r, chosen, w, p)
+	r.withoutLacks(func() { // Each chart has its own warnings.
+		chosen.errors = r.mostFailingIn(ctx, chosen.errors, readings, w, p)
+		r.addCharts(ctx, chosen, w, p)
+		r.noteUnattributed(ctx, w, readings, current)
+	})
 	if r.err != nil { // The metrics are not to blame, and the queries may count requests twice.
 		w.TrafficNotes = nil
 		w.TrafficCharts = nil
 	}
-	noteFeeds(w, readings)
+	r.noteChoice(w, chosen, readings)
 }
 
-// compareRevisions sets their traffic and the verdict. It also reads the hour before the period, so that these do not depend on
-// its start.
-func (s *Source) compareRevisions(ctx context.Context, r *reader, f feed, w *apiv1.Workload, p period.Period) {
+// mostFailingIn returns the reading for the chart of errors. That is the chosen reading, unless the callers have had
+// more errors earlier in the period.
+func (r *reader) mostFailingIn(ctx context.Context, chosen reading, all []reading, w *apiv1.Workload, p period.Period) reading {
+	callers := slices.DeleteFunc(slices.Clone(all), func(one reading) bool { return !one.feed.isOfCallers() })
+	if len(callers) == 0 || chosen.feed.isOfCallers() || lengthOf(chosen.during) >= lengthOf(p) {
+		return chosen
+	}
+	throughout := func(of reading) reading {
+		requests := of.perSecond() * float64(lengthOf(p))
+		return reading{of.feed, p, &counts{requests: requests, failed: r.failuresOf(ctx, of.feed, w, p, nil).total}}
+	}
+	most := throughout(chosen)
+	for _, caller := range callers {
+		if other := throughout(caller); other.failsMoreThan(most) {
+			most = other
+			chosen = caller
+		}
+	}
+	return chosen
+}
+
+// addVerdict sets the traffic of the revisions, and the verdict. It also reads the hour before the period, so that these do not
+// depend on its start.
+func (s *Source) addVerdict(ctx context.Context, r *reader, chosen choice, w *apiv1.Workload, p period.Period) {
 	extended := *w
 	extended.Revisions = slices.Clone(w.Revisions)
 	earlier, _ := r.revisionsIn(ctx, s.Revisions, w, period.Period{From: p.From - warmUp - sampleLength, To: p.From})
@@ -117,50 +133,12 @@ func (s *Source) compareRevisions(ctx context.Context, r *reader, f feed, w *api
 			extended.Revisions[i].First = e.First
 		}
 	}
-	cohorts := r.readRevisions(ctx, f, &extended, maxRevisions)
+	c := r.compareRevisions(ctx, chosen.judged(), &extended, maxRevisions)
 	for i := range w.Revisions {
-		w.Revisions[i].Traffic = extended.Revisions[i].Traffic
+		w.Revisions[i].Traffic = c.revisions[i].Traffic
 	}
-	if len(cohorts) < 2 {
-		return
-	}
-	j := r.compare(ctx, cohorts[1], cohorts[0])
 	if r.err == nil {
-		w.Regressed = j.outcome == worse
-		w.Verdict = strings.TrimSpace(j.verdict(cohorts[1].revision.Traffic, cohorts[0].revision.Traffic) + " " + w.Verdict)
-	}
-}
-
-// whyNoTraffic returns a sentence for a workload without readings.
-func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.Period) string {
-	up := r.query(ctx, aggregation("max", nil, ownFeed(convention{}, w.Namespace).selector(w, nil).Selector(targets.Up)), p, 1)
-	switch {
-	case len(r.conventionsIn(ctx, w.Namespace, w, p)) > 0:
-		return "The pods have reported no requests yet, apart from probes. Figures appear about two minutes after the first request."
-	case len(up) == 0:
-		return metricsHint + ", and add a PodMonitor."
-	case up[0].Floats[0].F == 0:
-		return "Requests, errors and latency are unknown, because the pods' targets are down."
-	}
-	return metricsHint + "."
-}
-
-// noteFeeds states which requests the first reading may lack.
-func noteFeeds(w *apiv1.Workload, readings []reading) {
-	used := readings[0].feed
-	if !used.isOfPods() {
-		addNote(w, "These are the requests that %s has sent to its backend %s, because the pods report none, or have only just begun.", used.proxy, w.Name)
-	}
-	if share := readings[0].born / readings[0].requests; share >= 0.1 && readings[0].born >= 20 {
-		addNote(w, "The charts and the latency lack %.0f %% of the requests, which began new series. If a label has paths with IDs, use their templates.", 100*share)
-	}
-	var others []string
-	for _, other := range readings[1:] {
-		if other.requests > 0 && other.feed.duration != used.duration && !slices.Contains(others, other.feed.requests()) {
-			others = append(others, other.feed.requests())
-		}
-	}
-	if len(others) > 0 {
-		addNote(w, "Not included, so that no request counts twice: %s.", strings.Join(others, ", "))
+		w.Regressed = c.outcome == worse
+		w.Verdict = strings.TrimSpace(c.text + " " + w.Verdict)
 	}
 }

@@ -113,25 +113,6 @@ func TestLibraries(t *testing.T) {
 	}
 }
 
-func TestProxyReportsOnBackend(t *testing.T) {
-	t.Parallel()
-	for name, l := range map[string]library{
-		"ingress-nginx": {"nginx_ingress_controller_requests", "nginx_ingress_controller_request_duration_seconds", 1, `exported_namespace="shop", exported_service="web"`, `status="200"`, `status="504"`},
-		"Traefik":       {"traefik_service_requests_total", "traefik_service_request_duration_seconds", 1, `protocol="http", service="shop-web-80@kubernetes"`, `code="200"`, `code="500"`},
-		"Kong":          {"kong_http_requests_total", "kong_request_latency_ms", 1000, `exported_service="shop.web.80"`, `code="200"`, `code="500"`},
-		"Contour":       {"envoy_cluster_upstream_rq_xx", "envoy_cluster_upstream_rq_time", 1000, `envoy_cluster_name="shop_web_80"`, `envoy_response_code_class="2"`, `envoy_response_code_class="5"`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := &memory{t: t}
-			m.serve(ofIngress, l)
-			m.serve(`namespace="tenant", pod="forger"`, l)
-			if notes := m.wantUsual().TrafficNotes; len(notes) != 1 || !strings.Contains(notes[0], "its backend web") {
-				t.Errorf("the notes are %q", notes)
-			}
-		})
-	}
-}
-
 func TestEachRequestCountsOnce(t *testing.T) {
 	t.Parallel()
 	probes := clientGolang()
@@ -283,6 +264,8 @@ func testScrapesEvery(t *testing.T, seconds int64) {
 	m := &memory{t: t}
 	m.serve(ofWeb, clientGolang())
 	m.add(`http_requests_total{code="500", namespace="shop", pod="web-bbbbbbbb-zzzzz"}`, hour+interval, end, steady(10))
+	m.add("up{"+ofWeb+"}", 0, hour, steady(0))
+	m.add(`up{namespace="shop", pod="web-bbbbbbbb-zzzzz"}`, hour+interval, end, steady(0))
 	for i := range m.series {
 		m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%seconds != 0 })
 	}

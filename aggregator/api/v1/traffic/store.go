@@ -18,7 +18,8 @@ type Store interface {
 	Range(ctx context.Context, text string, p period.Period, parts int) (_ engine.Matrix, lacks []string, _ error)
 	// Metrics returns the sorted names of the series that match in a period.
 	Metrics(ctx context.Context, ms model.Matchers, p period.Period) (names, lacks []string, _ error)
-	// MayHave reports, without a request, whether a target of a namespace or a trusted one has a metric.
+	// MayHave reports, without a request, whether a target of a namespace or a trusted one has a metric. If namespace is
+	// empty, any target counts.
 	MayHave(namespace, metric string) bool
 }
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,10 +17,13 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // Series are scraped from epoch on, at this interval. Both are in seconds.
@@ -32,6 +36,43 @@ type memory struct {
 	// lacks and err are those of each query.
 	lacks []string
 	err   error
+	// objects describes the Deployments in shop.
+	objects objects
+	shares  query.Shares
+	queries atomic.Int64
+}
+
+func (m *memory) inputs() Inputs {
+	return Inputs{Store: m, Objects: m.objects, Trusted: []string{"ingress"}, Shares: m.shares}
+}
+
+// objects implements [Objects] for the Deployments in shop, by name.
+type objects map[string]serving.Workload
+
+func (o objects) Workload(_ string, owner state.Owner) serving.Workload { return o[owner.Name] }
+
+func (o objects) OwnerOfPod(namespace, pod string) (state.Owner, bool) {
+	name, _, _ := strings.Cut(pod, "-")
+	_, ok := o[name]
+	return state.Owner{Kind: state.KindDeployment, Name: name}, ok && namespace == "shop"
+}
+
+func (o objects) OwnersOfBackend(naming serving.Naming, _, value string) (all []state.Ref) {
+	for name, w := range o {
+		if pattern := attributedPattern(w.Backends, naming); pattern != "" && model.Matching("", pattern).Matches(value) {
+			all = append(all, state.Ref{Kind: state.KindDeployment, Namespace: "shop", Name: name})
+		}
+	}
+	return all
+}
+
+func (objects) LowestThreshold() float64        { return 0 }
+func (objects) Unknown() string                 { return "" }
+func (objects) Unwatched(serving.Naming) string { return "" }
+
+// behind returns the objects of the Deployment web, which has one backend.
+func behind(naming serving.Naming, pattern string) objects {
+	return objects{"web": {OldestPod: epoch, Backends: []serving.Backend{{Naming: naming, Pattern: pattern}}}}
 }
 
 // add adds a counter between two times since the epoch. increase returns that of the interval before a time.
@@ -59,6 +100,7 @@ func (m *memory) matching(ms model.Matchers) []engine.Series {
 }
 
 func (m *memory) Range(ctx context.Context, text string, p period.Period, parts int) (engine.Matrix, []string, error) {
+	m.queries.Add(1)
 	querier := &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
 		return &seriesSet{all: m.matching(ms)}
 	}}
@@ -84,8 +126,12 @@ func (m *memory) Metrics(_ context.Context, ms model.Matchers, _ period.Period) 
 	return slices.Compact(names), m.lacks, m.err
 }
 
-func (m *memory) MayHave(_, metric string) bool {
-	return len(m.matching(model.Matchers{model.Equal(model.NameLabel, metric)})) > 0
+func (m *memory) MayHave(namespace, metric string) bool {
+	ms := model.Matchers{model.Equal(model.NameLabel, metric)}
+	if namespace != "" {
+		ms = ms.With(model.AnyOf(model.NamespaceLabel, namespace, "ingress"))
+	}
+	return len(m.matching(ms)) > 0
 }
 
 type seriesSet struct {
@@ -120,7 +166,7 @@ func (m *memory) result(to int64, all ...apiv1.Workload) *apiv1.WorkloadResult {
 	if len(all) == 1 {
 		q.Workload.Name = all[0].Name
 	}
-	result, err := (&Source{Workloads: listed(all), Revisions: listed(all), Store: m, Trusted: []string{"ingress"}}).Select(m.t.Context(), q)
+	result, err := (&Source{Workloads: listed(all), Revisions: listed(all), Inputs: m.inputs()}).Select(m.t.Context(), q)
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -35,13 +35,14 @@ func risingQuery(of model.Matchers) string {
 }
 
 // Due implements alert.Companion.
-func (s *LeakSearch) Due(at time.Time) (_ promql.Query, ok bool) {
-	last := s.last.Load()
-	return promql.Query{Text: risingQuery(containers), Time: at}, last == nil || at.Sub(last.at) >= searchEvery
+func (s *LeakSearch) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)) {
+	if last := s.last.Load(); last != nil && at.Sub(last.at) < searchEvery {
+		return nil, nil
+	}
+	return []promql.Query{{Text: risingQuery(containers), Time: at}}, func(results []promql.BatchResult) { s.accept(at, results[0]) }
 }
 
-// Accept implements alert.Companion.
-func (s *LeakSearch) Accept(at time.Time, r promql.BatchResult) {
+func (s *LeakSearch) accept(at time.Time, r promql.BatchResult) {
 	found := &rising{at: at}
 	if r.Err == nil {
 		found.rates = valuesOf(r.Result)

@@ -44,10 +44,10 @@ func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: slowEvaluator{}, Search: new(LeakSearch)}
-				s.Search.Accept(time.Now(), c.result)
+				s.Search.accept(time.Now(), c.result)
 				time.Sleep(c.age)
-				if _, due := s.Search.Due(time.Now()); due != (c.age >= searchEvery) {
-					t.Errorf("the next search is due: %t", due)
+				if _, accept := s.Search.Due(time.Now()); (accept != nil) != (c.age >= searchEvery) {
+					t.Errorf("the next search is due: %t", accept != nil)
 				}
 				_, lacks, err := s.Leaks(t.Context(), c.namespace, nil, time.Second)
 				if (err != nil) != c.queries || (lacks != "") != c.warns {
@@ -75,7 +75,7 @@ func TestLeaksAreCheckedOnlyOnTheirNodes(t *testing.T) {
 	evaluator := new(emptyEvaluator)
 	s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: evaluator, Search: new(LeakSearch)}
 	growing := prom.Sample{Metric: labels.FromStrings("node", "worker7", "namespace", "shop", "pod", "cart", "container", "app"), F: 1e5}
-	s.Search.Accept(time.Now(), promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
+	s.Search.accept(time.Now(), promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
 	limitOf := func(problems.Name, string) float64 { return 1e9 }
 	if _, _, err := s.Leaks(t.Context(), "", limitOf, time.Minute); err != nil || len(evaluator.queries) == 0 {
 		t.Fatalf("%d queries, error %v", len(evaluator.queries), err)

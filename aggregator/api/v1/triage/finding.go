@@ -48,14 +48,14 @@ func (r *run) findShared(ctx context.Context) (finding, error) {
 func (r *run) key() string {
 	key := fmt.Appendln(nil, model.NewestVisibleSlot(time.Now(), r.Resolution), r.request.Namespace, r.request.Limit)
 	key = fmt.Appendf(key, "%q\n", r.request.Selection)
-	key = fmt.Appendln(key, r.pods.Key(), r.pods.NamesNodes(), r.nodes.Empty(), r.proxies, r.facts.APIServer)
+	key = fmt.Appendln(key, r.pods.Key(), r.pods.NamesNodes(), r.nodes.Empty(), r.facts.APIServer)
 	key = fmt.Appendf(key, "%t %#v", r.alertsUnchecked, r.facts.Alerts)
 	return fmt.Sprintf("%x", sha256.Sum256(key))
 }
 
 // find reads all facts but the alerts, and runs the checks.
 func (r *run) find(ctx context.Context) (finding, error) {
-	for _, read := range []func(context.Context) error{r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRollouts} {
+	for _, read := range []func(context.Context) error{r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRequests} {
 		if err := read(ctx); err != nil {
 			return finding{}, err
 		}

@@ -1,6 +1,6 @@
 // Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
 //
-// The current states and the newest samples are in memory. Only volumes, throttling, leaks, rollouts and past OOM kills need
+// The current states and the newest samples are in memory. Only volumes, throttling, leaks and past OOM kills need
 // requests to agents, and their results are cached. The checks visit all pods, so the requests
 // of one slot share their result.
 package triage
@@ -52,10 +52,10 @@ type Alerts interface {
 type Source struct {
 	Fleet      Fleet
 	Throttling Throttling
-	// Leaks, Onsets, Rollouts and Alerts may be nil.
+	// Leaks, Onsets, Requests and Alerts may be nil.
 	Leaks    Leaks
 	Onsets   Onsets
-	Rollouts Rollouts
+	Requests Requests
 	Alerts   Alerts
 	// Resolution is the sampling interval.
 	Resolution time.Duration
@@ -70,11 +70,10 @@ type Source struct {
 	// Log receives panics. It may be nil.
 	Log *slog.Logger
 
-	fetches     cache[fetched]
-	leaks       cache[foundLeaks]
-	onsets      cache[int64]
-	regressions cache[foundRegressions]
-	findings    cache[finding]
+	fetches  cache[fetched]
+	leaks    cache[foundLeaks]
+	onsets   cache[int64]
+	findings cache[finding]
 }
 
 // A run is one query.
@@ -84,8 +83,6 @@ type run struct {
 	deadline time.Time
 	// pods and nodes are the caller's grants. The latter is empty in a query for a namespace.
 	pods, nodes query.Grant
-	// proxies is the scope of [Rollouts].
-	proxies string
 
 	facts     problems.Facts
 	covered   coverage.Coverage
@@ -136,12 +133,6 @@ func (r *run) skip(why string, types ...problems.Type) {
 }
 
 func (r *run) authorize(ctx context.Context) (err error) {
-	if r.Rollouts != nil {
-		r.proxies, err = r.Rollouts.Scope(ctx)
-		if err != nil {
-			return err
-		}
-	}
 	scope := r.Fleet.Policy().Scope(ctx)
 	r.pods, err = scope.Samples(ctx, query.Subject{Pods: true, Namespace: r.request.Namespace})
 	if err = cmp.Or(err, r.pods.Refusal); err != nil || r.request.Namespace != "" {

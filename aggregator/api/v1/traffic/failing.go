@@ -1,0 +1,144 @@
+package traffic
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+const (
+	// defaultThreshold is the share of failed requests that is a problem, unless the workload's annotation sets another.
+	defaultThreshold = 0.1
+	// minFailures is the number of failed requests that a problem needs.
+	minFailures = 15
+	// minExcess is the number of standard deviations by which they must exceed the threshold. A quiet workload with half as many
+	// errors then raises no problem by chance.
+	minExcess = 2
+	// minAge is the time for which a workload must have had a pod, in seconds. Proxies report errors while it is scaled to zero.
+	minAge = 150
+	// failingLength is the time in which requests must keep failing, in seconds, if scrapes are at most 30 s apart.
+	failingLength = 195
+)
+
+// A partition divides the recent past into equal windows. A window needs two scrapes.
+type partition struct {
+	seconds int64
+	windows int
+}
+
+// partitions has those for scrapes at intervals of up to 30, 60 and 90 s. In each, a burst of a minute cannot reach all windows.
+var partitions = []partition{{failingLength, 3}, {270, 2}, {380, 2}}
+
+// A failure describes the requests of a workload that keep failing.
+type failure struct {
+	feed   feed
+	during period.Period
+	// began is the latest time at which the errors can have begun.
+	began int64
+	// counts are those of the windows since the errors have been high.
+	*counts
+	seconds int64
+}
+
+// threshold returns the share of a workload's requests that may fail.
+func (r *reader) threshold(w *apiv1.Workload) float64 {
+	return cmp.Or(r.describeObjects(w).ErrorThreshold, defaultThreshold)
+}
+
+// failureOf returns the failure that any reading of a workload shows at some time, or nil. A workload that wasFailing needs less
+// evidence, so that its problem does not come and go. isKnown is false if nothing has counted its recent requests.
+func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []reading, end int64, wasFailing bool) (_ *failure, isKnown bool) {
+	oldestPod := r.describeObjects(w).OldestPod
+	isEstablished := oldestPod > 0 && (wasFailing || end-oldestPod >= minAge)
+	threshold := r.threshold(w)
+	// The errors that a proxy's own pods count are those of its backends.
+	readings = slices.DeleteFunc(slices.Clone(readings), func(one reading) bool { return len(one.feed.backends) > 0 && one.feed.isOfPods() })
+	if !isEstablished || threshold >= 1 {
+		return nil, r.Objects.Unknown() == ""
+	}
+	if len(readings) == 0 {
+		return nil, false
+	}
+	isKnown = true
+	chosen := choose(readings).errors
+	others := slices.DeleteFunc(readings, func(one reading) bool { return one.counts == chosen.counts })
+	for _, one := range append([]reading{chosen}, others...) {
+		// The errors may have begun within the reading, and requests often fall when they fail.
+		mayFail := one.failed >= minFailures && one.errorRatio() >= threshold/4
+		if !mayFail && (!wasFailing || one.failed == 0) {
+			continue
+		}
+		windows, p := r.recentWindows(ctx, one.feed, w, end)
+		isKnown = isKnown && len(windows) > 0
+		if !isFailing(windows, threshold, wasFailing) {
+			continue
+		}
+		window := lengthOf(p) / int64(len(windows))
+		high := slices.DeleteFunc(windows, func(c *counts) bool { return !exceeds(c, threshold) })
+		if len(high) > 2 { // The errors may have begun within the first window.
+			high = high[1:]
+		}
+		return &failure{feed: one.feed, during: p, began: p.From + window, counts: sumOf(high), seconds: window * int64(len(high))}, true
+	}
+	return nil, isKnown
+}
+
+// recentWindows returns the counts of the first partition that suits the interval of the scrapes, the oldest first, or nil.
+func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, end int64) ([]*counts, period.Period) {
+	f.counter = f.requests()
+	f.duration = ""
+	isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
+	for _, part := range partitions {
+		p := period.Period{From: end - part.seconds, To: end}
+		var windows []*counts
+		for _, t := range r.tallies(ctx, f, w, p, part.windows) {
+			if own := t.of(isOwn); len(own) > 0 {
+				windows = append(windows, sumOf(own))
+			}
+		}
+		if len(windows) == part.windows {
+			return windows, p
+		}
+	}
+	return nil, period.Period{}
+}
+
+// isFailing reports whether the errors exceed a threshold in every window, and by more than chance. A problem lasts until they
+// are below it in the last two windows.
+func isFailing(windows []*counts, threshold float64, wasFailing bool) bool {
+	if len(windows) == 0 {
+		return false
+	}
+	if wasFailing {
+		return slices.ContainsFunc(windows[len(windows)-2:], func(c *counts) bool { return exceeds(c, threshold) })
+	}
+	all := sumOf(windows)
+	allowed := threshold * all.requests
+	isCertain := all.failed >= max(minFailures, allowed+minExcess*math.Sqrt(allowed*(1-threshold)))
+	return isCertain && !slices.ContainsFunc(windows, func(c *counts) bool { return !exceeds(c, threshold) })
+}
+
+// exceeds is false for a window without requests.
+func exceeds(c *counts, threshold float64) bool { return c.errorRatio() >= threshold }
+
+// describeFailure returns the sentences about a failure.
+func (r *reader) describeFailure(ctx context.Context, w *apiv1.Workload, of *failure) string {
+	var where string
+	endpoints := of.feed.endpoints
+	if of.feed.proxy != "" {
+		where = " at " + of.feed.proxy
+		endpoints = nil // A proxy's endpoints name only its routes.
+	}
+	rate := of.requests / float64(of.seconds)
+	sentences := []string{fmt.Sprintf("%s of its %.1f requests a second fail%s.", apiv1.FormatRatio(of.errorRatio()), rate, where)}
+	r.withoutLacks(func() { sentences = append(sentences, r.failuresOf(ctx, of.feed, w, of.during, endpoints).sentence()) })
+	sentences = append(sentences, r.describeObjects(w).InvalidThreshold)
+	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
+}

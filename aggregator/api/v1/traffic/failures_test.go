@@ -1,0 +1,175 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	engine "github.com/prometheus/prometheus/promql"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+)
+
+// onset is when the errors of these tests begin, in seconds since the epoch.
+const onset = 600
+
+func (m *memory) batch(ctx context.Context, queries []promql.Query) (all []promql.BatchResult) {
+	for _, q := range queries {
+		matrix, _, err := m.Range(ctx, q.Text, period.Period{From: q.Time.Unix() - 1, To: q.Time.Unix()}, 1)
+		var vector engine.Vector
+		for _, s := range matrix {
+			vector = append(vector, engine.Sample{Metric: s.Metric, F: s.Floats[0].F})
+		}
+		all = append(all, promql.BatchResult{Result: &promql.Result{Value: vector}, Err: err})
+	}
+	return all
+}
+
+func (m *memory) catalog(accepts func(string) bool) map[string][]string {
+	all := map[string][]string{}
+	for _, s := range m.series {
+		namespace, name := s.Metric.Get(model.NamespaceLabel), s.Metric.Get(model.NameLabel)
+		if accepts(name) && !slices.Contains(all[namespace], name) {
+			all[namespace] = append(all[namespace], name)
+		}
+	}
+	return all
+}
+
+// watch checks the requests once a minute for 20 minutes, and calls each with the minutes since the onset.
+func (m *memory) watch(t *testing.T, each func(minute int, found problems.RequestFindings)) {
+	synctest.Test(t, func(t *testing.T) {
+		checks := NewChecks(Config{Inputs: m.inputs(), Batch: m.batch, Metrics: m.catalog, Log: slog.New(slog.DiscardHandler)})
+		checks.Rollouts.report.Store(&rolloutReport{})
+		for minute := -2; minute < 20; minute++ {
+			time.Sleep(time.Until(time.Unix(epoch+onset+60*int64(minute)+10, 0)))
+			checks.Failures.report.Store(checks.Failures.check(t.Context(), nil))
+			each(minute, checks.Findings(t.Context()))
+		}
+	})
+}
+
+// responds adds a counter of web's requests with some labels, between two times.
+func (m *memory) responds(labels string, from, to int64, perSecond float64) {
+	m.add("http_requests_total{"+labels+", "+ofWeb+"}", 0, hour, during(from, to, perSecond))
+}
+
+func TestFailingRequests(t *testing.T) {
+	t.Parallel()
+	const passed, failed = `code="200", path="/"`, `code="500", path="/pay"`
+	failsOften := func(m *memory) {
+		m.responds(passed, 0, hour, 8)
+		m.responds(failed, onset, hour, 2)
+	}
+	for name, test := range map[string]struct {
+		add func(*memory)
+		// minutes has the first and the last minute with a problem.
+		minutes, detail string
+	}{
+		"a failed dependency": {failsOften, "3-19", "20.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /pay."},
+		"a recovery": {func(m *memory) {
+			m.responds(passed, 0, hour, 1)
+			m.responds(failed, onset, onset+300, 9)
+		}, "3-6", ""},
+		"scrapes once a minute": {func(m *memory) {
+			failsOften(m)
+			for i := range m.series {
+				m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%60 != 0 })
+			}
+		}, "4-19", ""},
+		"a crash behind a proxy": {func(m *memory) {
+			m.add("http_requests_total{"+passed+", "+ofWeb+"}", 0, onset, steady(10))
+			m.atNginx(200, 0, onset, 10)
+			m.atNginx(503, onset, hour, 10)
+		}, "3-19", "100.0 % of its 10.0 requests a second fail at ingress-nginx. Most errors have the status 503."},
+		"behind a collector": {func(m *memory) {
+			m.collect(`namespace="ingress", pod="otel-0"`, `job="store/web"`, false)
+			m.objects["web"] = serving.Workload{OldestPod: epoch, ErrorThreshold: 0.05}
+		}, "-2-19", "10.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /a."},
+		"a burst of a minute": {func(m *memory) {
+			m.responds(passed, 0, hour, 10)
+			m.responds(failed, onset+5, onset+65, 100)
+		}, "", ""},
+		"little traffic": {func(m *memory) { m.responds(failed, 0, hour, 0.05) }, "", ""},
+		"few errors": {func(m *memory) {
+			m.responds(passed, 0, hour, 93)
+			m.responds(failed, 0, hour, 7)
+		}, "", ""},
+		"errors of clients": {func(m *memory) { m.responds(`code="404"`, 0, hour, 10) }, "", ""},
+		"failing probes":    {func(m *memory) { m.responds(`code="503", path="/readyz"`, 0, hour, 1) }, "", ""},
+		"scaled to zero": {func(m *memory) {
+			m.atNginx(503, 0, hour, 10)
+			m.objects["web"] = serving.Workload{Backends: m.objects["web"].Backends}
+		}, "", ""},
+		"a higher threshold": {func(m *memory) {
+			failsOften(m)
+			m.objects["web"] = serving.Workload{OldestPod: epoch, ErrorThreshold: 0.3}
+		}, "", ""},
+		"the pods of a proxy": {func(m *memory) {
+			m.add(`traefik_service_requests_total{protocol="http", code="500", service="blog-blog-80@kubernetes", `+ofWeb+"}", 0, hour, steady(10))
+		}, "", ""},
+		"a forged proxy": {func(m *memory) {
+			m.add(`nginx_ingress_controller_requests{namespace="tenant", status="500", `+nginx().common+"}", 0, hour, steady(10))
+		}, "", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := &memory{t: t, objects: behind(serving.ByService, "web")}
+			test.add(m)
+			var minutes []int
+			var detail string
+			m.watch(t, func(minute int, found problems.RequestFindings) {
+				if len(found.Lacks) > 0 {
+					t.Errorf("needless lacks: %v", found.Lacks)
+				}
+				for _, f := range found.Failures {
+					minutes = append(minutes, minute)
+					detail = f.Detail
+				}
+			})
+			var got string
+			if len(minutes) > 0 {
+				got = fmt.Sprint(minutes[0], "-", minutes[0]+len(minutes)-1)
+			}
+			if got != test.minutes || !strings.HasPrefix(detail, test.detail) {
+				t.Errorf("got a problem in the minutes %v with %q, want %q and %q", minutes, detail, test.minutes, test.detail)
+			}
+		})
+	}
+}
+
+func TestFailureOutlastsFailedQueries(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t, objects: objects{"web": {OldestPod: epoch}}}
+	m.responds(`code="500"`, onset, hour, 10)
+	m.watch(t, func(minute int, found problems.RequestFindings) {
+		if minute > 5 && (len(found.Failures) != 1 || len(found.Lacks) == 0) {
+			t.Errorf("in minute %d, got %+v, want the failure and a lack", minute, found)
+		}
+		if minute == 5 {
+			m.err = errors.New("timeout")
+		}
+	})
+}
+
+func TestTenantCannotDisplaceMetrics(t *testing.T) {
+	t.Parallel()
+	metrics := map[string][]string{"shop": {"shop_http_requests_total"}}
+	for i := range 2 * maxPrefixed {
+		metrics["greedy"] = append(metrics["greedy"], fmt.Sprintf("a%d_http_requests_total", i))
+	}
+	s := newSearch(time.Now(), metrics)
+	if len(s.conventions) != maxPrefixedPerNamespace+1 || !slices.Equal(s.omitted, []string{"greedy"}) {
+		t.Errorf("got %d queries, and omitted %q", len(s.conventions), s.omitted)
+	}
+}

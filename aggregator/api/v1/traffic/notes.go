@@ -1,0 +1,90 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// How to get traffic, in one line each.
+const (
+	scrapingHint = "To see requests, errors and latency, turn on scraping with scrape.enabled=true."
+	metricsHint  = "To see requests, errors and latency, serve a histogram such as http_request_duration_seconds with the label code"
+)
+
+func addNote(w *apiv1.Workload, format string, names ...any) {
+	w.TrafficNotes = append(w.TrafficNotes, strings.TrimSpace(fmt.Sprintf(format, names...)))
+}
+
+// whyNoTraffic returns a sentence for a workload without readings.
+func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.Period) string {
+	if r.hasSharedJob {
+		return "Its requests cannot be told from those of other pods that send the same service name to the collector. " +
+			"Turn on resource_to_telemetry_conversion in the collector's Prometheus exporter."
+	}
+	up := r.query(ctx, aggregation("max", nil, podsOf(w).Selector(targets.Up)), p, 1)
+	followed := r.conventionsIn(ctx, w.Namespace, w, p)
+	switch {
+	case slices.ContainsFunc(followed, func(c convention) bool { return r.relays(ctx, c, w, p) }):
+		return "The pods relay the requests of other applications. These count for the pods that the attribute k8s.pod.name names."
+	case len(followed) > 0:
+		return "The pods have reported no requests yet, apart from probes. Figures appear about two minutes after the first request."
+	case len(up) == 0:
+		return metricsHint + ", and add a PodMonitor."
+	case up[0].Floats[0].F == 0:
+		return "Requests, errors and latency are unknown, because the pods' targets are down."
+	}
+	return metricsHint + "."
+}
+
+// relays reports whether a workload's pods have a convention's series only from other senders.
+func (r *reader) relays(ctx context.Context, c convention, w *apiv1.Workload, p period.Period) bool {
+	if !c.mayBeRelayed {
+		return false
+	}
+	own := podsOf(w).With(r.scrapesIn(ctx, w.Namespace, w, p).withoutRelayed()...)
+	return len(r.query(ctx, aggregation("group", nil, over("present_over_time", own, c.requests(), lengthOf(p))), p, 1)) == 0
+}
+
+// noteChoice states where the figures were measured, and which requests they may lack.
+func (r *reader) noteChoice(w *apiv1.Workload, c choice, readings []reading) {
+	first := readings[0]
+	switch {
+	case first.feed.isOfCallers() && len(readings) == 1:
+		addNote(w, "These figures were measured at %s, because the pods report none, or have only just begun.", first.feed.place())
+	case c.errors.feed.isOfCallers() && !first.feed.isOfCallers() && first.hasStatus:
+		addNote(w, "The errors were measured at %s, which has counted more than the pods, as when they crash or time out.", c.errors.feed.place())
+	}
+	if share := c.rate.born / c.rate.requests; share >= 0.1 && c.rate.born >= 20 {
+		addNote(w, "The charts and the latency lack %.0f %% of the requests, which began new series. If a label has paths with IDs, use their templates.", 100*share)
+	}
+	if r.mixedPath != "" {
+		addNote(w, "The figures include the probes of %s, because that path also gets other requests.", r.mixedPath)
+	}
+	if c.errors.feed.isSlow {
+		addNote(w, "Failing requests may raise no problem, because the pods are scraped too rarely.")
+	}
+	if invalid := r.describeObjects(w).InvalidThreshold; invalid != "" {
+		addNote(w, "%s", invalid)
+	}
+	if others := c.unused(readings); len(others) > 0 {
+		addNote(w, "Not included, so that no request counts twice: %s.", strings.Join(others, ", "))
+	}
+}
+
+// unused returns the counters of the readings that have requests, and supply no figure.
+func (c choice) unused(readings []reading) (names []string) {
+	used := []string{c.rate.feed.duration, c.errors.feed.duration, c.latency.feed.duration}
+	for _, other := range readings {
+		isUnused := other.requests > 0 && !slices.Contains(used, other.feed.duration)
+		if isUnused && !slices.Contains(names, other.feed.requests()) {
+			names = append(names, other.feed.requests())
+		}
+	}
+	return names
+}

@@ -78,7 +78,7 @@ func (r *split) add(series map[string]string, figure string, value float64) {
 func (r *split) tables() []table {
 	first := r.Charts[0]
 	t := table{columns: []column{{title: strings.ToUpper(first.By)}}}
-	t.title = fmt.Sprintf("Requests in the last %d minutes of the period, from %s:", first.Window/60, first.Metric)
+	t.title = fmt.Sprintf("Requests in the last %d minutes of the period, from %s:", first.Window/60, r.origins())
 	for _, chart := range r.Charts {
 		title := strings.ToUpper(chart.Figure)
 		if chart.Figure == apiv1.RateFigure {
@@ -90,16 +90,38 @@ func (r *split) tables() []table {
 	return []table{t}
 }
 
+// origins names the metric of the first chart, and those of the charts that are measured elsewhere.
+func (r *split) origins() string {
+	text := r.Charts[0].Metric
+	for _, chart := range r.Charts {
+		if chart.Source != r.Charts[0].Source {
+			text += ", with " + chart.Figure + " from " + chart.Metric
+		}
+	}
+	return text
+}
+
 func formatFigure(chart apiv1.TrafficChart, v *float64) string {
 	switch {
 	case chart.Figure == apiv1.RateFigure:
 		return figure(v, perSecond)
 	case chart.Figure == apiv1.ErrorsFigure:
 		return figure(v, apiv1.FormatRatio)
-	case v != nil && chart.Ceiling > 0 && *v >= chart.Ceiling:
-		return ">" + figure(v, apiv1.FormatSeconds)
 	}
-	return figure(v, apiv1.FormatSeconds)
+	return boundOf(chart, v) + figure(v, apiv1.FormatSeconds)
+}
+
+// boundOf is like [apiv1.Traffic.P95Bound], for a value of a chart.
+func boundOf(chart apiv1.TrafficChart, v *float64) string {
+	switch {
+	case v == nil:
+		return ""
+	case chart.Ceiling > 0 && *v >= chart.Ceiling:
+		return ">"
+	case chart.Floor > 0 && *v <= chart.Floor:
+		return "<"
+	}
+	return ""
 }
 
 func (r *split) records() [][]string {
@@ -107,7 +129,14 @@ func (r *split) records() [][]string {
 	for _, chart := range r.Charts {
 		header = append(header, chart.Figure)
 	}
-	return append([][]string{header}, r.rows(func(_ apiv1.TrafficChart, v *float64) string { return decimal(v) })...)
+	rows := r.rows(func(_ apiv1.TrafficChart, v *float64) string { return decimal(v) })
+	if i := slices.IndexFunc(r.Charts, func(chart apiv1.TrafficChart) bool { return chart.Figure == apiv1.P95Figure }); i >= 0 {
+		header = append(header, "p95_bound")
+		for j, row := range rows {
+			rows[j] = append(row, boundOf(r.Charts[i], r.Items[row[0]][apiv1.P95Figure]))
+		}
+	}
+	return append([][]string{header}, rows...)
 }
 
 func (r *split) rows(format func(apiv1.TrafficChart, *float64) string) (all [][]string) {

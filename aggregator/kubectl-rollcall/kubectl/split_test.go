@@ -31,8 +31,8 @@ func TestSplit(t *testing.T) {
 }
 
 func TestQuantileBeyondBucketsIsBound(t *testing.T) {
-	chart := apiv1.TrafficChart{Figure: apiv1.P95Figure, Ceiling: 1}
-	for seconds, want := range map[float64]string{0.9: "900ms", 1: ">1.00s"} {
+	chart := apiv1.TrafficChart{Figure: apiv1.P95Figure, Floor: 0.1, Ceiling: 1}
+	for seconds, want := range map[float64]string{0.1: "<100ms", 0.9: "900ms", 1: ">1.00s"} {
 		if got := formatFigure(chart, &seconds); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -1,7 +1,9 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,13 +24,34 @@ func trafficRow(name string, t *apiv1.Traffic) []string {
 // workloadTraffic returns the table of the workloads that report requests.
 func workloadTraffic(all []client.Workload) table {
 	t := trafficTable("WORKLOAD")
+	hasProxies := slices.ContainsFunc(all, func(w client.Workload) bool { return w.Traffic != nil && measuredAt(w.Traffic) != apiv1.Application })
+	if hasProxies {
+		t.columns = append(t.columns, column{title: "MEASURED AT"})
+	}
 	for _, w := range all {
-		if w.Traffic != nil {
-			t.title = "Requests at the end of the period:"
-			t.rows = append(t.rows, trafficRow(reference(state.Kind(w.Kind), w.Name), w.Traffic))
+		if w.Traffic == nil {
+			continue
 		}
+		t.title = "Requests at the end of the period:"
+		row := trafficRow(reference(state.Kind(w.Kind), w.Name), w.Traffic)
+		if hasProxies {
+			row = append(row, measuredAt(w.Traffic))
+		}
+		t.rows = append(t.rows, row)
 	}
 	return t
+}
+
+// measuredAt returns where the requests were counted, and the places of the figures that were measured elsewhere.
+func measuredAt(t *apiv1.Traffic) string {
+	text := cmp.Or(t.Source, apiv1.Application)
+	if t.ErrorsSource != "" && t.ErrorsSource != t.Source {
+		text += "; errors: " + t.ErrorsSource
+	}
+	if t.LatencySource != "" && t.LatencySource != t.Source {
+		text += "; latency: " + t.LatencySource
+	}
+	return text
 }
 
 // revisionTraffic returns the table of the revisions that report requests.

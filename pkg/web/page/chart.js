@@ -42,14 +42,16 @@ export class Chart {
   //   - levels are horizontal lines of {label, value}.
   //   - marks are events of {time, type, text, href}.
   //   - note(i) is added to the legend and the tooltip.
+  //   - bounds are {floor, ceiling}. A value at one of them is written with < or >.
   //   - emptyText replaces the explanation of a chart without values.
   /**
    * @param {{title?: string, history: object, lines?: object[], bands?: object[], levels?: object[], marks?: object[],
-   *   peaks?: object[], certain?: (i: number) => boolean, note?: (i: number) => Child, emptyText?: string}} content
+   *   peaks?: object[], certain?: (i: number) => boolean, note?: (i: number) => Child, emptyText?: string,
+   *   bounds?: {floor?: number, ceiling?: number}}} content
    */
-  show({ title = this.title, history, lines = [], bands = [], peaks = [], levels = [], marks = [], certain = () => true, note, emptyText }) {
+  show({ title = this.title, history, lines = [], bands = [], peaks = [], levels = [], marks = [], certain = () => true, note, emptyText, bounds = {} }) {
     bands = bands.map((band, i) => ({ color: `band${i + 1}`, ...band }));
-    Object.assign(this, { title, history, lines, bands, peaks, levels, marks, certain, note, emptyText, stressed: undefined });
+    Object.assign(this, { title, history, lines, bands, peaks, levels, marks, certain, note, emptyText, bounds, stressed: undefined });
     this.total = Float64Array.from({ length: history.size }, (_, i) => bands.some(({ values }) => values[i] >= 0) ? bands.reduce((sum, { values }) => sum + (values[i] || 0), 0) : NaN);
     const curves = [this.total, ...lines.map(line => line.values)];
     this.empty = curves.every(values => Number.isNaN(newest(values)));
@@ -62,9 +64,18 @@ export class Chart {
     this.heading.textContent = this.empty || !this.scale.name ? title : `${title} (${this.scale.name})`;
     const peakOf = (label, values) => Math.max(highest(values), ...peaks.filter(peak => peak.label === label).map(({ value }) => value));
     this.canvas.setAttribute('aria-label', `${title}: ` + [...lines, ...bands].filter(({ label }) => label).map(({ label, values }) =>
-      `${label} ${withUnit(this.unit, newest(values))}, at most ${withUnit(this.unit, peakOf(label, values))}`).join('; '));
+      `${label} ${this.format(newest(values))}, at most ${this.format(peakOf(label, values))}`).join('; '));
     this.element.classList.toggle('stacked', bands.length > 0);
     this.draw();
+  }
+
+  /** @param {number} value */
+  format(value) {
+    const { floor = -Infinity, ceiling = Infinity } = this.bounds;
+    const text = withUnit(this.unit, value);
+    if (!Number.isFinite(value)) return text;
+    if (value >= ceiling) return `>${text}`;
+    return value <= floor ? `<${text}` : text;
   }
 
   // draw renders everything for the current size and theme.
@@ -105,7 +116,7 @@ export class Chart {
     this.legend.replaceChildren(
       ...this.bands.map(band => h(band.href ? 'a' : 'span', { href: band.href, title: band.label, onpointerenter: stress(band), onfocus: stress(band), onpointerleave: stress(), onblur: stress() },
         swatch(band, 'band'), band.label)),
-      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, withUnit(this.unit, line.hasEnded ? NaN : newest(line.values))))),
+      ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, this.format(line.hasEnded ? NaN : newest(line.values))))),
       ...this.levels.filter(level => level.value > this.plot.ceiling).map(level => h('span', {}, `${level.label} ${withUnit(this.unit, level.value)}`)),
       ...[this.note?.(this.history.size - 1) ?? ''].flat());
     if (focused) this.legend.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });
@@ -115,7 +126,7 @@ export class Chart {
   valuesAt(time) {
     const index = ({ first, step }, at) => Math.round((at - first) / step), { first, step } = this.history;
     const i = index(this.history, time), at = first + i * step;
-    const row = (label, value, key) => h('p', {}, key, h('span', {}, label), h('b', {}, withUnit(this.unit, value)));
+    const row = (label, value, key) => h('p', {}, key, h('span', {}, label), h('b', {}, this.format(value)));
     const lines = this.lines.filter(line => line.label).map(line => ({ ...line, value: line.values[index(line.history ?? this.history, at)] }));
     if (lines.length > maxTipRows) lines.sort((a, b) => (b.value || 0) - (a.value || 0));
     return [h('time', {}, moment(at, step < 60)),

@@ -31,3 +31,14 @@ export function latency({ p95, p95Bound = '', mean }) {
   if (p95 === undefined && mean !== undefined) return `mean ${requestTime(mean)}`;
   return p95Bound + requestTime(p95);
 }
+
+/**
+ * @param {Traffic} traffic
+ * @returns {string} where the requests were counted, and the places of the figures that were measured elsewhere
+ */
+export function measuredAt({ source = 'application', errorsSource = source, latencySource = source }) {
+  const places = [source];
+  if (errorsSource !== source) places.push(`errors: ${errorsSource}`);
+  if (latencySource !== source) places.push(`latency: ${latencySource}`);
+  return places.join('; ');
+}

@@ -20,6 +20,7 @@ const colored = 6;
  * @property {string} query
  * @property {import('./queryunit.js').Quantity} [quantity] Sets the unit in the view Query.
  * @property {number} [threshold]
+ * @property {{floor?: number, ceiling?: number}} [bounds] Values at these bounds stand for any beyond them.
  * @property {(labels: Labels) => boolean} [keep] Selects among the series of the result.
  * @property {boolean} [isQuiet] Leaves the warnings to the caller.
  * @property {Child} [caption]
@@ -65,6 +66,7 @@ export class QueryChart {
     query,
     quantity,
     threshold,
+    bounds,
     keep = () => true,
     isQuiet,
     caption,
@@ -104,6 +106,7 @@ export class QueryChart {
     const others = lines.slice(colored).map(({ values }) => ({ color: 'border', values }));
     this.content = {
       history: steps,
+      bounds,
       lines: [...others, ...withColors(lines.slice(0, colored), colors)],
       levels: threshold === undefined ? [] : [{ label: 'threshold', value: threshold }],
       emptyText: warnings.length ? 'No data is known' : (emptyText ?? 'No data in this time range'),

@@ -105,14 +105,18 @@ export class TrafficCharts {
     const wholes = this.queries.filter(({ by }) => !by);
     const updates = wholes.map(whole => {
       const split = this.queries.find(({ figure, by }) => figure === whole.figure && by === this.by);
-      const { figure, by, query, metric, window, ceiling } = split ?? whole;
-      const caption = [h('code', {}, metric), ` over ${duration(window)}. `, !split && `It has no ${this.by}. `];
-      if (ceiling) caption.push(`Its buckets end at ${requestTime(ceiling)}. `);
+      const { figure, by, query, metric, source, window, floor, ceiling } = split ?? whole;
+      const place = source && source !== 'application' ? ` at ${source}` : '';
+      const caption = [h('code', {}, metric), `${place} over ${duration(window)}. `];
+      if (!split) caption.push(`It has no ${this.by}. `);
+      if (floor && ceiling) caption.push(`Its buckets reach from ${requestTime(floor)} to ${requestTime(ceiling)}. `);
       const emptyText = figure === 'errors' && by === 'status' ? 'No errors were counted' : undefined;
       const unnamed = by ? 'none' : 'all';
       const { quantity } = figures[figure];
       const chart = this.chartOf(figure);
-      return chart.update({ query, quantity, caption, emptyText, unnamed, colors: this.colors, isQuiet: true });
+      const { colors } = this;
+      const bounds = { floor, ceiling };
+      return chart.update({ query, quantity, caption, emptyText, unnamed, colors, bounds, isQuiet: true });
     });
     await Promise.all(updates);
     const warnings = new Set(wholes.flatMap(({ figure }) => this.charts.get(figure)?.warnings ?? []));

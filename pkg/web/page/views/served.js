@@ -1,7 +1,7 @@
 // @ts-check
 // The requests, errors and latency of a namespace's workloads.
 import { h, replace } from '../dom.js';
-import { errorRatio, latency, perSecond } from '../figures.js';
+import { errorRatio, latency, measuredAt, perSecond } from '../figures.js';
 import { Table } from '../table.js';
 import { trafficWarnings } from '../traffic.js';
 import { duration, moment } from '../units.js';
@@ -29,21 +29,27 @@ export class Served {
     if (!rows.length) return;
     const [{ from, to }] = rows;
     const title = `Requests in the ${duration(to - from)} before ${moment(to)}`;
-    this.table.show(rows, { title, columns: this.columns() });
+    this.table.show(rows, { title, columns: this.columns(rows) });
   }
 
-  /** @returns {import('../table.js').Column<Row>[]} */
-  columns() {
+  /**
+   * @param {Row[]} rows
+   * @returns {import('../table.js').Column<Row>[]}
+   */
+  columns(rows) {
     /** @param {Row} row */
     const link = ({ workload: { namespace, kind, name } }) =>
       h('a', { href: this.page.link('workload', namespace, kind, name) }, name);
     /** @param {Row} row */
     const rate = row => `${perSecond(row.perSecond)}/s`;
+    const hasProxies = rows.some(row => measuredAt(row) !== 'application');
+    const places = hasProxies ? [{ key: 'source', title: 'Measured at', value: measuredAt, cell: measuredAt }] : [];
     return [
       { key: 'name', title: 'Workload', value: row => row.workload.name, cell: link },
       { key: 'rate', title: 'Rate', number: true, value: row => row.perSecond, cell: rate },
       { key: 'errors', title: 'Errors', number: true, value: row => row.errorRatio, cell: errorRatio },
       { key: 'latency', title: 'Latency p95', number: true, value: row => row.p95 ?? row.mean, cell: latency },
+      ...places,
     ];
   }
 }

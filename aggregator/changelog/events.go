@@ -86,6 +86,11 @@ func (r *Recorder) LacksPodOf(e *state.Event) bool {
 	return !isAbout(e, found) || needsNode && found.log.node == ""
 }
 
+// LacksAutoscalerOf reports whether an event is about an autoscaler that the recorder does not have.
+func (r *Recorder) LacksAutoscalerOf(e *state.Event) bool {
+	return e.Object.Kind == state.KindAutoscaler && r.Latest(e.Object.Kind, e.Object.Namespace, e.Object.Name) == nil
+}
+
 // isAbout reports whether an event is about a pod with its object's name. Another UID is that of a predecessor or a
 // successor, which may run on another node.
 func isAbout(e *state.Event, pod *entry) bool {
@@ -118,6 +123,10 @@ func (r *Recorder) attribute(e *state.Event) {
 		e.Workload = state.Owner{Kind: kind, Name: e.Object.Name}
 		if found != nil && (kind == state.KindReplicaSet || kind == state.KindJob) && len(found.Last().Owners) > 0 {
 			e.Workload = found.Last().Owners[0]
+		}
+	case state.KindAutoscaler:
+		if found != nil {
+			e.Workload = found.Last().Resource.ScaleTarget()
 		}
 	}
 }

@@ -22,20 +22,26 @@ func TestEventRouting(t *testing.T) {
 		node     string
 		workload state.Owner
 	}{
-		"running pod":     {pod("running", "", "", 0).Ref, "a", web},
-		"deleted pod":     {pod("deleted", "", "", 0).Ref, "a", web},
-		"unscheduled pod": {pod("pending", "", "", 0).Ref, "", web},
-		"unknown pod":     {pod("unknown", "", "", 0).Ref, "", state.Owner{}},
-		"predecessor":     {predecessor, "", web},
-		"node":            {state.Ref{Kind: state.KindNode, Name: "a", UID: "a"}, "a", state.Owner{}},
-		"ReplicaSet":      {state.Ref{Kind: state.KindReplicaSet, Namespace: "shop", Name: "web-1"}, "", web},
-		"namespaced Node": {state.Ref{Kind: state.KindNode, Namespace: "shop", Name: "a"}, "", state.Owner{}},
+		"running pod":        {pod("running", "", "", 0).Ref, "a", web},
+		"deleted pod":        {pod("deleted", "", "", 0).Ref, "a", web},
+		"unscheduled pod":    {pod("pending", "", "", 0).Ref, "", web},
+		"unknown pod":        {pod("unknown", "", "", 0).Ref, "", state.Owner{}},
+		"predecessor":        {predecessor, "", web},
+		"node":               {state.Ref{Kind: state.KindNode, Name: "a", UID: "a"}, "a", state.Owner{}},
+		"ReplicaSet":         {state.Ref{Kind: state.KindReplicaSet, Namespace: "shop", Name: "web-1"}, "", web},
+		"autoscaler":         {resource(state.KindAutoscaler, "by-load", "", 0).Ref, "", web},
+		"unknown autoscaler": {resource(state.KindAutoscaler, "unknown", "", 0).Ref, "", state.Owner{}},
+		"namespaced Node":    {state.Ref{Kind: state.KindNode, Namespace: "shop", Name: "a"}, "", state.Owner{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := watching(Config{}, pod("running", "a", "Running", 1), pod("deleted", "a", "Running", 2), pod("pending", "", "Pending", 3))
 			set := resource(state.KindReplicaSet, "web-1", "", 4)
 			set.Object.Owners = []state.Owner{web}
 			r.Record(set)
+			autoscaler := resource(state.KindAutoscaler, "by-load", "", 4)
+			target := state.Labels{{"scaletargetref_kind", "Deployment"}, {"scaletargetref_name", "web"}}
+			autoscaler.Object.Resource.Samples = []state.Sample{{Metric: "kube_horizontalpodautoscaler_info", Labels: target}}
+			r.Record(autoscaler)
 			r.Record(deleted(pod("deleted", "", "", 5)))
 			r.AddEvent(state.Event{UID: "e", Object: c.object})
 			events := kindLog(r, state.KindEvent).Events

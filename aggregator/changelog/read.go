@@ -45,6 +45,16 @@ func (r *Recorder) Recent(kind state.Kind, namespace, object string) (versions [
 	return versions
 }
 
+// History returns the versions in memory of an object that exists, with their times.
+func (r *Recorder) History(kind state.Kind, namespace, object string) (_ state.History, exists bool) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if e := r.lookup(kind, name{namespace, object}); e != nil && e.Ended() == 0 {
+		return state.History{Ref: e.Ref, Versions: slices.Clip(e.Versions)}, true
+	}
+	return state.History{}, false
+}
+
 func (r *Recorder) lookup(kind state.Kind, n name) *entry {
 	if w := r.kinds[kind]; w != nil {
 		return w.objects[n]

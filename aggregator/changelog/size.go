@@ -34,7 +34,7 @@ func objectSize(o *state.Object) int {
 		size += 512 + 96*(len(n.Taints)+len(n.Conditions)) + 40*(len(n.Capacity)+len(n.Allocatable))
 	}
 	if r := o.Resource; r != nil {
-		size += 80 + 96*len(r.Images)
+		size += 80 + 96*(len(r.Images)+len(r.Conditions))
 		for _, s := range r.Samples {
 			size += 48 + len(s.Metric) + labelsSize(s.Labels)
 		}

@@ -130,9 +130,11 @@ func mergeVersions(all []Version) []Version {
 }
 
 // preferred chooses between two records of one version. They differ if only one aggregator had
-// already seen the owner's owner.
+// already seen the owner's owner, or if an earlier release has dropped [Resource.Conditions].
 func preferred(a, b *Object) *Object {
-	if len(b.Owners) > len(a.Owners) {
+	areResources := a.Resource != nil && b.Resource != nil
+	hasMoreConditions := areResources && len(b.Resource.Conditions) > len(a.Resource.Conditions)
+	if len(b.Owners) > len(a.Owners) || hasMoreConditions {
 		return b
 	}
 	return a

@@ -162,7 +162,7 @@ func (all Amounts) Of(resource string) float64 {
 	return 0
 }
 
-// A Condition is a condition of a pod or a node, such as Ready.
+// A Condition is a condition of a pod, a node or an autoscaler, such as Ready.
 type Condition struct {
 	Type   string `json:"type"`
 	Status string `json:"status"` // True, False or Unknown
@@ -179,6 +179,9 @@ type Resource struct {
 	// Samples are the object's series in kube-state-metrics, except those that follow from the
 	// fields of [Object].
 	Samples []Sample `json:"samples,omitempty"`
+	// Conditions holds the conditions of an autoscaler that report a fault or a limit. Release 9bb9f453 and earlier ones
+	// drop this field, so it only adds to Samples.
+	Conditions []Condition `json:"conditions,omitempty"`
 }
 
 // A Sample is the value of one series of a [Resource]. Its labels omit those that name the object.

@@ -18,7 +18,7 @@ const (
 	maxName    = 253
 )
 
-// podDelay is how long an event waits for its pod. The watch of Pods may lag behind that of Events, usually by
+// podDelay is how long an event waits for its pod or autoscaler. The watch of Pods may lag behind that of Events, usually by
 // milliseconds, and an event gets its node and workload only once.
 const podDelay = 2 * time.Second
 
@@ -43,7 +43,7 @@ func (f *eventFeed) Convert(e *corev1.Event) (*state.Event, error) {
 func (f *eventFeed) Set(e *state.Event) {
 	switch {
 	case e == nil:
-	case f.recorder.LacksPodOf(e):
+	case f.recorder.LacksPodOf(e), f.recorder.LacksAutoscalerOf(e):
 		time.AfterFunc(podDelay, func() { f.add(e) })
 	default:
 		f.add(e)
@@ -59,7 +59,11 @@ func (*eventFeed) Delete(*state.Event) {}
 
 func (f *eventFeed) Replace(list []*state.Event) {
 	for _, e := range list {
-		if e != nil {
+		switch {
+		case e == nil:
+		case f.recorder.LacksAutoscalerOf(e): // The list of autoscalers may arrive later.
+			time.AfterFunc(podDelay, func() { f.add(e) })
+		default:
 			f.add(e)
 		}
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// maxReason limits the reason of a condition, in bytes, as for an event. The API server does not.
+const maxReason = 128
+
 // ConvertAutoscaler converts a HorizontalPodAutoscaler. It omits the current values of the metrics, which
 // would add a version at every evaluation.
 func ConvertAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler) *state.Resource {
@@ -39,7 +42,32 @@ func ConvertAutoscaler(a *autoscalingv2.HorizontalPodAutoscaler) *state.Resource
 	for _, c := range a.Status.Conditions {
 		s.status("kube_horizontalpodautoscaler_status_condition", "status", c.Status, "condition", string(c.Type))
 	}
-	return s.resource()
+	r := s.resource()
+	r.Conditions = troubles(a.Status.Conditions)
+	return r
+}
+
+// troubles returns the conditions that report a fault or a limit. The reasons of the others change during normal scaling.
+func troubles(conditions []autoscalingv2.HorizontalPodAutoscalerCondition) (all []state.Condition) {
+	for _, c := range conditions {
+		troubled := corev1.ConditionFalse
+		if c.Type == autoscalingv2.ScalingLimited {
+			troubled = corev1.ConditionTrue
+		}
+		if c.Status != troubled {
+			continue
+		}
+		trouble := state.Condition{Type: string(c.Type), Status: string(c.Status), Reason: c.Reason, Since: max(0, c.LastTransitionTime.Unix())}
+		if len(trouble.Reason) > maxReason {
+			trouble.Reason = ""
+		}
+		// Each attempt sets the condition to true and back, so its time would add a version every 15 s.
+		if c.Reason == "FailedUpdateScale" {
+			trouble.Since = 0
+		}
+		all = append(all, trouble)
+	}
+	return slices.Clone(all)
 }
 
 // target adds an autoscaler's target for one metric.

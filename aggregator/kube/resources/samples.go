@@ -1,7 +1,7 @@
 // Package resources converts Kubernetes objects other than pods and nodes to [state.Resource].
 //
 // The samples have the names, labels and values of kube-state-metrics. Package kubemetrics lists their
-// families. Equal objects give equal results, so a change to a field without a sample is not recorded.
+// families. Equal objects give equal results, so a change to a field that they omit is not recorded.
 package resources
 
 import (

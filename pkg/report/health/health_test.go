@@ -1,0 +1,129 @@
+package health
+
+import (
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const now = 100_000
+
+// ago returns a version that began some seconds ago, of an object that is a day old.
+func ago(seconds int64, samples ...state.Sample) state.Version {
+	return state.Version{At: now - seconds, Object: &state.Object{Created: now - 86400, Resource: &state.Resource{Samples: samples}}}
+}
+
+func TestOutages(t *testing.T) {
+	of := func(kind state.Kind) func(seconds int64, ready, desired float64, more ...state.Sample) state.Version {
+		return func(seconds int64, ready, desired float64, more ...state.Sample) state.Version {
+			names := metricsOf(kind)
+			return ago(seconds, append(more, state.Sample{Metric: names.ready, Value: ready}, state.Sample{Metric: names.desired, Value: desired})...)
+		}
+	}
+	deployment, set, daemons := of(state.KindDeployment), of(state.KindStatefulSet), of(state.KindDaemonSet)
+	progressing := state.Sample{
+		Metric: "kube_deployment_status_condition", Value: 1,
+		Labels: state.Labels{{"condition", "Progressing"}, {"reason", "ReplicaSetUpdated"}, {"status", "true"}},
+	}
+	updating := state.Sample{Metric: "kube_statefulset_status_update_revision", Labels: state.Labels{{"revision", "b"}}}
+	edited := func(kind state.Kind) state.Sample { return state.Sample{Metric: metricsOf(kind).generation, Value: 2} }
+	updated := state.Sample{Metric: "kube_deployment_status_replicas_updated", Value: 2}
+	created := func(v state.Version) state.Version {
+		v.Object.Created = v.At
+		return v
+	}
+	type versions = []state.Version
+	for name, c := range map[string]struct {
+		kind     state.Kind
+		versions versions
+		overdue  bool
+	}{
+		"down":                    {state.KindDeployment, versions{deployment(900, 2, 2), deployment(120, 0, 2)}, true},
+		"briefly down":            {state.KindDeployment, versions{deployment(900, 2, 2), deployment(119, 0, 2)}, false},
+		"one pod is ready":        {state.KindDeployment, versions{deployment(900, 1, 2)}, false},
+		"recovered":               {state.KindDeployment, versions{deployment(900, 0, 2), deployment(5, 1, 2)}, false},
+		"ready for a moment":      {state.KindDeployment, versions{deployment(900, 2, 2), deployment(200, 0, 2), deployment(20, 1, 2), deployment(10, 0, 2)}, true},
+		"down again":              {state.KindDeployment, versions{deployment(900, 0, 2), deployment(200, 2, 2), deployment(10, 0, 2)}, false},
+		"scaled to zero":          {state.KindDeployment, versions{deployment(900, 0, 0)}, false},
+		"scaled from zero":        {state.KindDeployment, versions{deployment(900, 0, 0), deployment(599, 0, 2)}, false},
+		"never started from zero": {state.KindDeployment, versions{deployment(900, 0, 0), deployment(600, 0, 2)}, true},
+		"a first start":           {state.KindDeployment, versions{created(deployment(500, 0, 2))}, false},
+		"down soon after that":    {state.KindDeployment, versions{created(deployment(500, 0, 2)), deployment(400, 2, 2), deployment(200, 0, 2)}, true},
+		"a rollout":               {state.KindDeployment, versions{deployment(900, 2, 2), deployment(500, 0, 2), deployment(490, 0, 2, progressing)}, false},
+		"old pods end slowly":     {state.KindDeployment, versions{deployment(900, 2, 2), deployment(300, 0, 2, edited(state.KindDeployment))}, false},
+		"down after scaling":      {state.KindDeployment, versions{deployment(900, 1, 1), deployment(300, 0, 2, edited(state.KindDeployment), updated)}, true},
+		"a rollout as the repair": {state.KindDeployment, versions{deployment(900, 2, 2), deployment(300, 0, 2), deployment(10, 0, 2, progressing)}, true},
+		"a StatefulSet":           {state.KindStatefulSet, versions{set(900, 1, 1), set(300, 0, 1)}, true},
+		"its update":              {state.KindStatefulSet, versions{set(900, 1, 1), set(300, 0, 1, updating)}, false},
+		"a DaemonSet":             {state.KindDaemonSet, versions{daemons(900, 1, 1), daemons(300, 0, 1)}, true},
+		"its rollout":             {state.KindDaemonSet, versions{daemons(900, 1, 1), daemons(300, 0, 1, edited(state.KindDaemonSet))}, false},
+		"a Job":                   {state.KindJob, versions{ago(900)}, false},
+	} {
+		outage := LastOutage(&state.History{Ref: state.Ref{Kind: c.kind}, Versions: c.versions}, now)
+		if got := outage != nil && outage.Overdue(); got != c.overdue {
+			t.Errorf("%s: got overdue %t from %+v", name, got, outage)
+		}
+	}
+}
+
+// autoscaler returns a version of an autoscaler for 1 to 4 pods, with one condition or none.
+func autoscaler(seconds int64, replicas float64, conditionType, reason string) state.Version {
+	status := "false"
+	if conditionType == "ScalingLimited" {
+		status = "true"
+	}
+	v := ago(seconds,
+		state.Sample{Metric: autoscalerPrefix + "spec_min_replicas", Value: 1},
+		state.Sample{Metric: autoscalerPrefix + "spec_max_replicas", Value: 4},
+		state.Sample{Metric: autoscalerPrefix + "status_current_replicas", Value: replicas},
+		state.Sample{Metric: autoscalerPrefix + "status_desired_replicas", Value: replicas},
+		state.Sample{Metric: autoscalerPrefix + "status_condition", Value: 1, Labels: state.Labels{{"condition", conditionType}, {"status", status}}})
+	if reason != "" {
+		v.Object.Resource.Conditions = []state.Condition{{Type: conditionType, Reason: reason}}
+	}
+	return v
+}
+
+func TestAutoscalers(t *testing.T) {
+	failing := func(seconds int64) state.Version {
+		return autoscaler(seconds, 2, "ScalingActive", "FailedGetPodsMetric")
+	}
+	working := func(seconds int64) state.Version { return autoscaler(seconds, 2, "", "") }
+	old := failing(5)
+	old.Object.Resource.Conditions[0].Since = now - 7200
+	var rare []state.Version
+	for seconds := int64(3000); seconds > 0; seconds -= 60 {
+		rare = append(rare, failing(seconds), working(seconds-15))
+	}
+	const lacksMetric = "cannot get its metric (FailedGetPodsMetric)"
+	type versions = []state.Version
+	for name, c := range map[string]struct {
+		versions versions
+		want     string
+	}{
+		"failing":               {versions{working(900), failing(300)}, lacksMetric},
+		"failing briefly":       {versions{working(900), failing(299)}, ""},
+		"before the history":    {versions{old}, lacksMetric},
+		"with breaks":           {versions{failing(400), working(200), failing(170), working(15)}, lacksMetric},
+		"recovered":             {versions{failing(900), working(61)}, ""},
+		"failing now and then":  {rare, ""},
+		"another reason":        {versions{failing(400), autoscaler(100, 2, "AbleToScale", "FailedGetScale")}, "cannot scale (FailedGetScale)"},
+		"no recorded reason":    {versions{autoscaler(400, 2, "ScalingActive", "")}, "cannot get its metric"},
+		"scaled to zero":        {versions{autoscaler(9000, 0, "ScalingActive", "ScalingDisabled")}, ""},
+		"just scaled from zero": {versions{autoscaler(9000, 0, "ScalingActive", "ScalingDisabled"), failing(60)}, ""},
+		"at its maximum":        {versions{autoscaler(900, 4, "ScalingLimited", "TooManyReplicas")}, "needs more than its maximum of 4 pods (TooManyReplicas)"},
+		"a short peak":          {versions{autoscaler(899, 4, "ScalingLimited", "TooManyReplicas")}, ""},
+		"at its minimum":        {versions{autoscaler(9000, 1, "ScalingLimited", "TooFewReplicas")}, ""},
+	} {
+		h := &state.History{Versions: c.versions}
+		var got string
+		for _, trouble := range []*LastingTrouble{LastingFailure(h, now), LastingLimit(h, now)} {
+			if trouble != nil {
+				got += trouble.Predicate()
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

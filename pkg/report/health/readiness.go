@@ -1,0 +1,95 @@
+// Package health judges the readiness of pods and workloads, and the troubles of autoscalers, from their recorded states.
+//
+// The built-in alerts WorkloadDown, AutoscalerFailing and AutoscalerAtMaximum judge the same in PromQL.
+package health
+
+import (
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A Readiness counts the ready pods of a workload. A single pod is a workload with one desired pod.
+type Readiness struct {
+	// Ready may exceed Desired during a rollout.
+	Ready   int `json:"ready"`
+	Desired int `json:"desired"`
+}
+
+// Lacks reports whether fewer pods are ready than desired. r may be nil.
+func (r *Readiness) Lacks() bool { return r != nil && r.Ready < r.Desired }
+
+// String returns a phrase such as "0 of 2 ready".
+func (r *Readiness) String() string { return fmt.Sprintf("%d of %d ready", r.Ready, r.Desired) }
+
+// metrics names the samples of a kind of workload. existing includes the additional pods of a rollout.
+type metrics struct{ desired, ready, existing, generation string }
+
+func metricsOf(kind state.Kind) metrics {
+	switch kind {
+	case state.KindDeployment:
+		return metrics{
+			"kube_deployment_spec_replicas", "kube_deployment_status_replicas_ready",
+			"kube_deployment_status_replicas", "kube_deployment_metadata_generation",
+		}
+	case state.KindStatefulSet:
+		return metrics{
+			"kube_statefulset_replicas", "kube_statefulset_status_replicas_ready",
+			"kube_statefulset_status_replicas", "kube_statefulset_metadata_generation",
+		}
+	case state.KindDaemonSet:
+		return metrics{
+			"kube_daemonset_status_desired_number_scheduled", "kube_daemonset_status_number_ready",
+			"kube_daemonset_status_current_number_scheduled", "kube_daemonset_metadata_generation",
+		}
+	default:
+		return metrics{}
+	}
+}
+
+// Kinds returns the kinds of workloads whose status has their readiness.
+func Kinds() []state.Kind {
+	return []state.Kind{state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet}
+}
+
+// OfWorkload returns the readiness that a workload's controller reports, or nil if it reports none.
+func OfWorkload(kind state.Kind, o *state.Object) *Readiness {
+	names := metricsOf(kind)
+	desired, hasDesired := o.Resource.Lookup(names.desired)
+	ready, hasReady := o.Resource.Lookup(names.ready)
+	if !hasDesired || !hasReady {
+		return nil
+	}
+	return &Readiness{Ready: int(ready), Desired: int(desired)}
+}
+
+// Size returns the number of pods that a workload has or should have, whichever is higher. It is 0 if that is unknown.
+func Size(kind state.Kind, o *state.Object) int {
+	names := metricsOf(kind)
+	return int(max(o.Resource.Value(names.desired), o.Resource.Value(names.existing)))
+}
+
+// OfPod returns the readiness of a pod. It is nil if the pod has finished or is being deleted, or if its kubelet reports none.
+func OfPod(o *state.Object) *Readiness {
+	if o.Deleting != 0 || o.Pod.Finished() {
+		return nil
+	}
+	switch status := conditionOf(o.Pod.Conditions, "Ready").Status; {
+	case status == "True":
+		return &Readiness{Ready: 1, Desired: 1}
+	case status != "", o.Pod.Phase == "Pending":
+		return &Readiness{Desired: 1}
+	default:
+		return nil
+	}
+}
+
+// conditionOf returns the condition of a type, which is zero if there is none.
+func conditionOf(all []state.Condition, conditionType string) state.Condition {
+	for _, c := range all {
+		if c.Type == conditionType {
+			return c
+		}
+	}
+	return state.Condition{}
+}

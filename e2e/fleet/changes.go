@@ -33,8 +33,8 @@ func newFeed(f *Fleet, recorder *changelog.Recorder, withPast bool) *feed {
 	kinds := []state.Kind{state.KindNode, state.KindPod, state.KindEvent}
 	if f.story != nil {
 		d.next, d.placed, kinds = f.story.Begin, map[state.Ref]string{}, append(kinds, storyKinds...)
-	} else { // Events are incomplete unless the kinds that have rollouts are watched.
-		kinds = append(kinds, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet)
+	} else { // Events are incomplete unless the kinds that have rollouts are watched, and problems also need autoscalers.
+		kinds = append(kinds, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet, state.KindAutoscaler)
 	}
 	if !withPast {
 		d.recorder = changelog.New(changelog.Config{})

@@ -21,7 +21,8 @@ import (
 func newProblems(o *options) *cobra.Command {
 	var all bool
 	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
-		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops, OOM kills,\n" +
+		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops,\n" +
+			"workloads without a ready pod, failing requests and autoscalers, OOM kills,\n" +
 			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			namespace := o.selectedNamespace(all)

@@ -76,14 +76,20 @@ type Alerting struct {
 var synonyms = map[Type][]string{
 	NodeNotReady:    {"NotReady", "Unreachable", "Missing", "Down"},
 	NodeMissing:     {"Missing", "Down", "Unreachable"},
-	CrashLoop:       {"Crash", "Restart", "PodNotReady", "ReplicasMis", "PodsMissing"},
+	CrashLoop:       {"Crash", "Restart", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
 	OOMKill:         {"OOM", "Oom", "MemoryLimit"},
-	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady", "ReplicasMis", "PodsMissing"},
-	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady", "ReplicasMis", "PodsMissing"},
+	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
+	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
 	VolumeFull:      {"Full", "Fill", "Inodes"},
 	NearMemoryLimit: {"Memory"},
 	Throttled:       {"Throttl"},
 	NodeHot:         {"Saturat", "CPUHigh", "MemoryHigh"},
+
+	NoReadyPod:          {WorkloadDownAlert, "PodNotReady", "ReplicasMis", "PodsMissing", "RolloutStuck"},
+	FailingRequests:     {RequestsFailingAlert},
+	BadRollout:          {RolloutRegressedAlert},
+	AutoscalerFailing:   {AutoscalerFailingAlert},
+	AutoscalerAtMaximum: {"AutoscalerAtMaximum", "HpaMaxedOut"},
 }
 
 // totals has the built-in alerts that name no object, because they count the problems of a type.
@@ -95,19 +101,11 @@ var totals = map[Type]string{
 // withAlerts adds the firing alerts to grouped problems. An alert that reports the same as an entry
 // marks that entry. The others get one entry for each name and namespace.
 func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Problem {
-	type owner struct {
-		namespace string
-		state.Owner
-	}
-	ownerOf := func(p Problem) owner {
-		if p.Kind == state.KindPod && p.Workload.Name != "" { // The entry stands for all pods of its workload.
-			return owner{p.Namespace, p.Workload}
-		}
-		return owner{p.Namespace, state.Owner{Kind: p.Kind, Name: p.Name}}
-	}
 	entries := map[owner][]int{}
 	for i, p := range listed {
-		entries[ownerOf(p)] = append(entries[ownerOf(p)], i)
+		for _, object := range append([]owner{ownerOf(&p)}, p.related...) {
+			entries[object] = append(entries[object], i)
+		}
 		if totals[p.Type] != "" {
 			entries[owner{namespace: p.Namespace}] = append(entries[owner{namespace: p.Namespace}], i)
 		}
@@ -124,7 +122,7 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 		if !selects(p) || f.nodeHasReturned(a) || f.apiServerHasReturned(a) {
 			continue
 		}
-		candidates := entries[ownerOf(p)]
+		candidates := entries[ownerOf(&p)]
 		at, found := added[Name{p.Namespace, a.Name}]
 		switch i := slices.IndexFunc(candidates, func(i int) bool { return reports(a, listed[i]) }); {
 		case i >= 0:
@@ -173,6 +171,12 @@ func reports(a Firing, p Problem) bool {
 		return a.Name == totals[p.Type] && (p.Type != Retention || a.Limit == Limit(p.Reason))
 	}
 	words := synonyms[p.Type]
+	if p.Kind == state.KindNode && a.Object.Kind != state.KindNode { // The alert is about one of the node's workloads.
+		words = nil
+	}
+	for _, effect := range p.Effects {
+		words = slices.Concat(words, synonyms[effect])
+	}
 	if p.Reason == state.OOMKilled { // This includes a crash loop of OOM kills.
 		words = slices.Concat(words, synonyms[OOMKill])
 	}
@@ -190,6 +194,9 @@ func (f *Facts) problemOf(a Firing) Problem {
 	}
 	if o := f.Pods[Name{p.Namespace, p.Name}]; o != nil && p.Kind == state.KindPod {
 		p.Node, p.Workload = o.Pod.Node, o.Workload(p.Name)
+	}
+	if p.Kind == state.KindAutoscaler {
+		p.Workload = f.scaleTarget(Name{p.Namespace, p.Name})
 	}
 	return p
 }

@@ -32,6 +32,9 @@ type Facts struct {
 	Pods   map[Name]*state.Object
 	Nodes  map[string]*state.Object
 	Claims map[Name]*state.Object
+	// Workloads and Autoscalers have the last [Window] of the existing objects whose kinds are watched now.
+	Workloads   []state.History
+	Autoscalers []state.History
 	// Kills are the OOM kills in the change logs. The current pods may show them again, and newer ones.
 	Kills []events.Event
 	// Missing lists the nodes without a sample of the newest slot.
@@ -47,16 +50,22 @@ type Facts struct {
 	Regressions []Regression
 	Shortages   []Shortage
 	Alerts      []Firing
+
+	// podsByWorkload caches the results of [Facts.podsOf].
+	podsByWorkload map[owner][]*state.Object
 }
 
 // A Name identifies a pod or a claim.
 type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
-var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, failingRequests, badRollouts, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
+var checks = []func(*Facts) []Problem{
+	nodesNotReady, nodesMissing, failingPods, noReadyPods, failingRequests, badRollouts, oomKills, troubledAutoscalers,
+	fullVolumes, nearLimits, leaks, throttled, hotNodes,
+}
 
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
-// the same problem share an entry.
+// the same problem share an entry, and so do a cause and its effects.
 func Find(f *Facts, limit int) List {
 	var all []Problem
 	for _, check := range checks {
@@ -66,7 +75,8 @@ func Find(f *Facts, limit int) List {
 	isOther := func(p Problem) bool { return !selects(p) }
 	all = slices.DeleteFunc(all, isOther)
 	slices.SortFunc(all, compare)
-	all = append(group(withoutEchoes(all)), slices.DeleteFunc(shortages(f), isOther)...)
+	all = mergeIncidents(f, group(withoutEchoes(all)))
+	all = append(all, slices.DeleteFunc(shortages(f), isOther)...)
 	all = withAlerts(f, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
@@ -79,7 +89,8 @@ func Find(f *Facts, limit int) List {
 func compare(a, b Problem) int {
 	return cmp.Or(cmp.Compare(a.Severity, b.Severity), // "critical" precedes "warning"
 		cmp.Compare(slices.Index(Types, a.Type), slices.Index(Types, b.Type)), cmp.Compare(b.weight, a.weight),
-		cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Container, b.Container))
+		cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Container, b.Container),
+		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Autoscaler, b.Autoscaler))
 }
 
 // A subject is one container in all pods of a workload, or those pods as a whole.

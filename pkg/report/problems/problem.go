@@ -24,6 +24,8 @@ const (
 	NodeMissing Type = "node_missing"
 	// CrashLoop means that a container keeps ending and being restarted.
 	CrashLoop Type = "crash_loop"
+	// NoReadyPod means that no pod of a workload is ready, although some should be.
+	NoReadyPod Type = "no_ready_pod"
 	// FailingRequests means that many requests to a workload have failed for some minutes.
 	FailingRequests Type = "failing_requests"
 	// BadRollout means that a recent rollout has clearly raised errors or latency.
@@ -34,6 +36,10 @@ const (
 	CannotStart Type = "cannot_start"
 	// Pending means that a pod has waited too long for a node, or for its start on one.
 	Pending Type = "pending"
+	// AutoscalerFailing means that the autoscaler of a workload cannot get its metric, or cannot scale.
+	AutoscalerFailing Type = "autoscaler_failing"
+	// AutoscalerAtMaximum means that the autoscaler of a workload needs more pods than it may have.
+	AutoscalerAtMaximum Type = "autoscaler_at_maximum"
 	// VolumeFull means that a persistent volume is nearly out of space or inodes.
 	VolumeFull Type = "volume_full"
 	// NearMemoryLimit means that a container or a pod uses nearly all the memory that it may.
@@ -52,8 +58,8 @@ const (
 
 // Types lists all types, the worst first.
 var Types = []Type{
-	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, FailingRequests, BadRollout, OOMKill,
-	CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
+	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, NoReadyPod, FailingRequests, BadRollout, OOMKill,
+	CannotStart, Pending, AutoscalerFailing, AutoscalerAtMaximum, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
 }
 
 // A Severity ranks a problem.
@@ -77,6 +83,8 @@ type Problem struct {
 	Container string      `json:"container,omitempty"`
 	Node      string      `json:"node,omitempty"`
 	Workload  state.Owner `json:"workload,omitzero"`
+	// Autoscaler names the HorizontalPodAutoscaler of a problem at its workload.
+	Autoscaler string `json:"autoscaler,omitempty"`
 	// Since is the start of the problem or the time of the OOM kill, in Unix seconds, or 0 if it is unknown.
 	Since int64 `json:"since,omitempty"`
 	// FullAt is when a leak reaches the memory limit, in Unix seconds.
@@ -85,14 +93,24 @@ type Problem struct {
 	Count int `json:"count"`
 	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable. For [Retention], it is the [Limit].
 	Reason string `json:"reason,omitempty"`
-	// Detail is one sentence about the object. Message is that of a Warning event that explains the problem.
+	// Detail describes the problem, and then its effects. Message is that of a Warning event that explains the problem.
 	Detail  string `json:"detail"`
 	Message string `json:"message,omitempty"`
+	// Effects has the types of the problems that this one causes. They have no entries of their own.
+	Effects []Type `json:"effects,omitempty"`
 	// Alerts names the firing alerts that report the problem.
 	Alerts []string `json:"alerts,omitempty"`
 
 	// weight orders the problems of one type and severity, the highest first.
 	weight float64
+	// related has further objects whose alerts may report the problem.
+	related []owner
+	// workloads counts the workloads that the entry of a node has absorbed.
+	workloads int
+	// lacksMetric is set for an autoscaler that cannot get its metric.
+	lacksMetric bool
+	// absorbed is set once the entry of its cause describes the problem.
+	absorbed bool
 }
 
 // ErrAlertsNotRestored is the reason why a new aggregator cannot check alerts.

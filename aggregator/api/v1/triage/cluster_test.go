@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -61,6 +62,9 @@ func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
 		Inventory: fleettest.NewInventory(), Via: func(agents.ReadPlan) fleet.Agents { return c }, Recorder: changelog.New(changelog.Config{}),
 	}
 	c.fleet.Recorder.Replace(state.KindNode, objects)
+	for _, kind := range append(health.Kinds(), state.KindAutoscaler) {
+		c.fleet.Recorder.Replace(kind, nil)
+	}
 	return c, &Source{
 		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Throttling: c, Resolution: resolution,
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 100, Memory: 100} },

@@ -17,7 +17,7 @@ import (
 // maxSharedProblems limits a cached list. At 400 bytes per problem, a full cache has 10 MiB of them.
 const maxSharedProblems = 200
 
-// A finding is the result of the checks. It lacks the scheduler's messages, which need a further right.
+// A finding is the result of the checks. It lacks the messages of events, which need a further right.
 type finding struct {
 	list    problems.List
 	covered coverage.Coverage
@@ -55,7 +55,7 @@ func (r *run) key() string {
 
 // find reads all facts but the alerts, and runs the checks.
 func (r *run) find(ctx context.Context) (finding, error) {
-	for _, read := range []func(context.Context) error{r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRollouts} {
+	for _, read := range []func(context.Context) error{r.readStates, r.readWorkloads, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRollouts} {
 		if err := read(ctx); err != nil {
 			return finding{}, err
 		}

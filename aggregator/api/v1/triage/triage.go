@@ -29,6 +29,9 @@ var (
 	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit, problems.MemoryLeak}
 )
 
+// whyUnreachable is the reason why states are unchecked during an outage of the API server.
+const whyUnreachable = "the API server is unreachable"
+
 // A Fleet queries samples and states. *fleet.Scoped implements it.
 type Fleet interface {
 	query.Source
@@ -148,7 +151,8 @@ func (r *run) authorize(ctx context.Context) (err error) {
 		return err
 	}
 	if r.pods.Empty() {
-		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull, problems.Throttled)...)
+		others := []problems.Type{problems.VolumeFull, problems.Throttled, problems.NoReadyPod}
+		r.skip("you may not see the pods of any namespace", slices.Concat(ofPodStates, others, ofAutoscalers)...)
 	}
 	if r.request.Node != "" {
 		named, err := scope.Samples(ctx, query.Subject{Node: r.request.Node})
@@ -192,7 +196,7 @@ func (r *run) readStates(ctx context.Context) (err error) {
 	for _, u := range r.covered.Unwatched {
 		why := u.Why
 		if f.APIServer.UnreachableSince != 0 {
-			why = "the API server is unreachable"
+			why = whyUnreachable
 		}
 		if u.Kind == string(state.KindNode) {
 			r.skip(why, problems.NodeNotReady)
@@ -241,41 +245,4 @@ func (r *run) readShortages() {
 // since returns the last seconds, and the time in which the query runs.
 func (r *run) since(seconds int64) period.Period {
 	return period.Period{From: r.facts.Now - seconds, To: r.deadline.Unix() + 1}
-}
-
-// explain adds the scheduler's last message to the pods without a node, if the caller may read it.
-func (r *run) explain(ctx context.Context, all []problems.Problem) error {
-	waiting := map[problems.Name]*problems.Problem{}
-	var namespaces []string
-	for i := range all {
-		if p := &all[i]; p.Type == problems.Pending && p.Node == "" {
-			waiting[problems.Name{Namespace: p.Namespace, Name: p.Name}], namespaces = p, append(namespaces, p.Namespace)
-		}
-	}
-	if len(waiting) == 0 {
-		return nil
-	}
-	slices.Sort(namespaces)
-	namespaces = slices.Compact(namespaces)
-	readable, err := r.Fleet.Policy().Scope(ctx).Messages(ctx, namespaces)
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(namespaces, func(name string) bool { return !readable.Has(name) }) {
-		r.covered.LeftOut = append(r.covered.LeftOut, "the scheduler's messages are left out where you may not list events")
-	}
-	filter := state.Filter{
-		Period: r.since(problems.Window), Namespace: r.request.Namespace, Kinds: []state.Kind{state.KindEvent},
-		Where: model.Select(model.Equal(model.NodeLabel, "")),
-	}
-	newest := map[problems.Name]int64{}
-	_, err = r.Fleet.Current(ctx, filter, func(log state.Log) {
-		for _, e := range log.Events {
-			pod := problems.Name{Namespace: e.Object.Namespace, Name: e.Object.Name}
-			if p := waiting[pod]; p != nil && e.Reason == "FailedScheduling" && e.Last >= max(p.Since, newest[pod]) && readable.Has(pod.Namespace) {
-				p.Message, newest[pod] = e.Message, e.Last
-			}
-		}
-	})
-	return err
 }

@@ -55,7 +55,7 @@ func TestCallersSeeTheirOwnProblems(t *testing.T) {
 	const (
 		shop     = "oom_kill shop-gone, pending shop-big%s, volume_full shop-data, near_memory_limit shop-0"
 		noNodes  = ", not [node_not_ready node_missing node_hot retention]"
-		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit memory_leak volume_full throttled]"
+		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit memory_leak volume_full throttled no_ready_pod autoscaler_failing autoscaler_at_maximum]"
 		together = "oom_kill shop-gone, oom_kill vault-gone, pending shop-big no room, pending vault-big no room, volume_full shop-data, " +
 			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0, retention node-0"
 	)
@@ -157,7 +157,7 @@ func TestMissingFactsAreNamed(t *testing.T) {
 		c, s := troubled(t, 2)
 		c.down, c.fleet.Recorder, s.Allocatable = "node-1", nil, nil
 		want := "node_missing node-1, volume_full shop-data, volume_full vault-data, not [crash_loop oom_kill cannot_start pending near_memory_limit memory_leak throttled], " +
-			"not [node_not_ready], not [node_hot], not [volume_full]"
+			"not [node_not_ready], not [no_ready_pod], not [no_ready_pod], not [no_ready_pod], not [autoscaler_failing autoscaler_at_maximum], not [node_hot], not [volume_full]"
 		if got := report(t.Context(), s, ""); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}

@@ -189,3 +189,28 @@ func TestNamespaceWithTooManySilences(t *testing.T) {
 	x.Set(web, on(web, forever("")))
 	expectSilenced(t, x, "deployment")
 }
+
+func TestWorkloadLabels(t *testing.T) {
+	rollout := state.Ref{Kind: "Rollout", Namespace: "shop", Name: "web"}
+	autoscaler := state.Ref{Kind: state.KindAutoscaler, Namespace: "shop", Name: "by-load"}
+	for name, c := range map[string]struct {
+		labels   []string
+		subject  state.Ref
+		silenced bool
+	}{
+		"a Deployment":         {[]string{"workload_kind", "Deployment"}, web, true},
+		"a custom kind":        {[]string{"workload_kind", "Rollout"}, rollout, false},
+		"its autoscaler":       {[]string{"workload_kind", "Deployment", "horizontalpodautoscaler", "by-load"}, web, true},
+		"one of its pods":      {[]string{"workload_kind", "Deployment", "pod", "a"}, state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "a"}, true},
+		"no kind":              {[]string{"horizontalpodautoscaler", "by-load"}, autoscaler, false},
+		"a kind in lower case": {[]string{"workload_kind", "deployment"}, state.Ref{Namespace: "shop"}, false},
+	} {
+		l := labels.FromStrings(append(c.labels, "namespace", "shop", "workload", "web")...)
+		x := NewIndex(objects{})
+		x.Set(web, on(web, forever("")))
+		silenced := x.Find(l, labels.EmptyLabels()) != nil
+		if got := Subject(l); got != c.subject || silenced != c.silenced {
+			t.Errorf("%s: got the subject %v, silenced: %t", name, got, silenced)
+		}
+	}
+}

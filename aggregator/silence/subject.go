@@ -1,8 +1,11 @@
 package silence
 
 import (
+	"strings"
+
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -34,6 +37,9 @@ func Subject(l labels.Labels) state.Ref {
 func named(l labels.Labels) (all []state.Ref) {
 	namespace := l.Get("namespace")
 	for _, label := range subjectLabels {
+		if label.kind == state.KindDeployment { // A workload of any kind ranks with the others.
+			all = append(all, workloadOf(l)...)
+		}
 		switch name := l.Get(label.name); {
 		case name == "":
 		case !label.namespaced:
@@ -49,4 +55,17 @@ func named(l labels.Labels) (all []state.Ref) {
 		all = append(all, object)
 	}
 	return all
+}
+
+// workloadOf returns the workload that the labels of the built-in alerts name, if there is one.
+func workloadOf(l labels.Labels) []state.Ref {
+	kind := l.Get(problems.WorkloadKindLabel)
+	workload := state.Ref{Kind: state.Kind(kind), Namespace: l.Get("namespace"), Name: l.Get(problems.WorkloadLabel)}
+	// Some exporters have the same labels, with a word in lower case that is no kind.
+	isKind := kind != strings.ToLower(kind)
+	isComplete := workload.Namespace != "" && workload.Name != ""
+	if !isKind || !isComplete {
+		return nil
+	}
+	return []state.Ref{workload}
 }

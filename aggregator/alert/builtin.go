@@ -3,7 +3,6 @@ package alert
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -26,6 +25,8 @@ type Objects interface {
 	Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool)
 	// Recent returns the recent versions of an object that exists or was deleted recently, oldest first.
 	Recent(kind state.Kind, namespace, name string) []*state.Object
+	// History returns the recent versions of an object with their times, and whether it exists.
+	History(kind state.Kind, namespace, name string) (state.History, bool)
 	// Unrecorded returns why a kind is not watched, or nil.
 	Unrecorded(kind state.Kind) error
 }
@@ -133,12 +134,15 @@ func (m *Manager) annotate(x *expander, e *entry) {
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
 	e.facts = cmp.Or(explained.Text, m.causeOf(x.tracker.group, e).Text, e.facts)
-	description := strings.TrimSpace(e.Annotations.Get("description") + " " + cmp.Or(e.facts, explained.Fallback))
+	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback), effectOnWorkload(m.env.Objects, e))
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
 }
 
 // explain returns the facts about the object in the rule's result, which the alert's labels may omit.
 func explain(objects Objects, e *entry) problems.Explanation {
+	if explained, ok := explainWorkload(objects, e); ok {
+		return explained
+	}
 	ref := silence.Subject(e.sample.Metric)
 	versions := objects.Recent(ref.Kind, ref.Namespace, ref.Name)
 	return problems.Explain(e.Name(), versions, cmp.Or(e.Labels.Get("container"), e.Labels.Get("condition")))

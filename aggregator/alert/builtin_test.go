@@ -23,6 +23,10 @@ func (emptyCluster) Current(state.Kind, string, string) (state.Ref, *state.Objec
 
 func (emptyCluster) Recent(state.Kind, string, string) []*state.Object { return nil }
 
+func (emptyCluster) History(state.Kind, string, string) (state.History, bool) {
+	return state.History{}, false
+}
+
 func (c emptyCluster) Unrecorded(state.Kind) error { return c.unrecorded }
 
 var errNotWatched = errors.New("the kind is not watched")

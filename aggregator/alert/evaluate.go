@@ -236,6 +236,9 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		if m.causeOf(j.group, e).Undecided {
 			return "its object has not been checked yet"
 		}
+		if m.isStillDown(j, e) {
+			return cmp.Or(h.held(e), "its workload still has no ready pod")
+		}
 		return h.held(e)
 	})
 	m.endOrphans(j)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -62,6 +63,8 @@ type Env struct {
 	Companion Companion
 	// Causes may be nil.
 	Causes Causes
+	// Silenced reports whether a silence covers an alert, which then withholds no other. It may be nil.
+	Silenced func(alert, annotations labels.Labels) bool
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// APIServerDown reports whether the API server is down. It may be nil.

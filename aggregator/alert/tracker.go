@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // resolvedRetention is how long a resolved alert is still sent, as in Prometheus.
@@ -39,6 +40,8 @@ type entry struct {
 	borrowed bool
 	// facts is the last text that [Manager.annotate] added to the description.
 	facts string
+	// workload is the last result of [entry.findWorkload]. It outlasts the alert's pod.
+	workload state.Ref
 }
 
 func (e *entry) active() bool { return e.State != Inactive }

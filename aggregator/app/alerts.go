@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
@@ -74,7 +76,8 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
 		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, Causes: finder, APIServerDown: plane.isDown,
-		Ready: ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
+		Silenced: func(alert, annotations labels.Labels) bool { return silences.Find(alert, annotations) != nil },
+		Ready:    ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }

@@ -31,7 +31,8 @@ var problemOfAlert = map[string]problems.Type{
 	"ContainerCrashLooping": problems.CrashLoop, "ContainerOOMKilled": problems.OOMKill, "ContainerCannotStart": problems.CannotStart,
 	"PodStuckStarting": problems.Pending, "PodsUnschedulable": problems.Pending, "NodeNotReady": problems.NodeNotReady,
 	"ContainerCPUThrottled": problems.Throttled, "ContainerNearMemoryLimit": problems.NearMemoryLimit,
-	"VolumeAlmostFull": problems.VolumeFull, "VolumeAlmostOutOfInodes": problems.VolumeFull,
+	"VolumeAlmostFull": problems.VolumeFull, "VolumeAlmostOutOfInodes": problems.VolumeFull, "WorkloadDown": problems.NoReadyPod,
+	"AutoscalerFailing": problems.AutoscalerFailing, "AutoscalerAtMaximum": problems.AutoscalerAtMaximum,
 }
 
 // Package rule tests the built-in alerts with written series. This test checks the rules and the list of problems against
@@ -113,11 +114,22 @@ func (c *churn) matchingAlerts() namesByObject {
 
 // chartQuery returns the query of the chart that the link of an alert opens.
 func chartQuery(r rule.Rule, alert labels.Labels) string {
+	chart := alerts.ChartOf(string(rule.FromBuiltin), r.Alert, r.Expr)
 	var matchers []string
 	for _, m := range regexp.MustCompile(`\$labels\.(\w+)`).FindAllStringSubmatch(r.Annotations["link"], -1) {
-		matchers = append(matchers, fmt.Sprintf("%s=%q", m[1], alert.Get(m[1])))
+		label := m[1]
+		position := slices.Index([]string{problems.WorkloadKindLabel, problems.WorkloadLabel}, label)
+		switch {
+		case position < 0:
+		case chart.WorkloadLabels != nil:
+			label = chart.WorkloadLabels[position]
+		case label == problems.WorkloadLabel:
+			label = strings.ToLower(alert.Get(problems.WorkloadKindLabel))
+		default:
+			continue
+		}
+		matchers = append(matchers, fmt.Sprintf("%s=%q", label, alert.Get(m[1])))
 	}
-	chart := alerts.ChartOf(string(rule.FromBuiltin), r.Alert, r.Expr)
 	return strings.ReplaceAll(chart.Query, alerts.ObjectPlaceholder, strings.Join(matchers, ", "))
 }
 

@@ -77,8 +77,8 @@ func (c *churn) wantFiring(want ...string) {
 func TestBuiltinAlertsHaveTheFactsAndEndWithTheirPod(t *testing.T) {
 	t.Parallel()
 	const (
-		crashing = "190: Container app of pod shop/crashing has been restarted %d times. It keeps exiting with code 3."
-		typo     = "100: Container app of pod shop/typo cannot start. Its image shop/web:typo is not available."
+		crashing = "190: Container app of pod shop/crashing has been restarted %d times. It keeps exiting with code 3. The pod belongs to StatefulSet db."
+		typo     = "100: Container app of pod shop/typo cannot start. Its image shop/web:typo is not available. The pod belongs to ReplicaSet web-1."
 	)
 	withAlerts(t, func(c *churn) {
 		crash := func(restarts int32) {

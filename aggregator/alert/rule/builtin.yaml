@@ -14,6 +14,7 @@
 # - Round a share in a description with printf. humanizePercentage alone prints four digits.
 # - Do not read ALERTS. It also has the alerts of tenants, and a false alert would keep itself firing.
 #
+# The alerts about the effects of a fault stay pending while another alert reports it; see ../incidents.go.
 # The package problems adds facts to some descriptions. e2e/simulated/testdata/troubles.yaml compares its checks with these rules.
 groups:
 - name: pods
@@ -160,6 +161,60 @@ groups:
 
 - name: workloads
   rules:
+  # Each kind has 8 more minutes after a start from zero pods, its creation, or the start of a rollout.
+  # With the strategy Recreate, a Deployment reports its rollout only after the old pods have ended.
+  - alert: WorkloadDown
+    expr: |
+      group by (namespace, workload_kind, workload) (
+        label_replace(label_replace(
+          kube_deployment_status_replicas_ready == 0
+          and on (namespace, deployment) kube_deployment_spec_replicas > 0
+          unless on (namespace, deployment) (
+            kube_deployment_deletion_timestamp
+            or min_over_time(kube_deployment_spec_replicas[8m]) == 0
+            or (kube_deployment_created > time() - 480 unless max_over_time(kube_deployment_status_replicas_ready[8m]) > 0)
+            or (
+              max_over_time(kube_deployment_status_replicas_ready[8m]) > 0
+              and on (namespace, deployment) (
+                kube_deployment_status_condition{condition="Progressing", reason=~"NewReplicaSetCreated|FoundNewReplicaSet|ReplicaSetUpdated"} == 1
+                or (kube_deployment_status_replicas_updated == 0 and changes(kube_deployment_metadata_generation[8m]) > 0)
+              )
+            )
+          ),
+          "workload", "$1", "deployment", "(.+)"), "workload_kind", "Deployment", "", "")
+        or label_replace(label_replace(
+          kube_statefulset_status_replicas_ready == 0
+          and on (namespace, statefulset) kube_statefulset_replicas > 0
+          unless on (namespace, statefulset) (
+            kube_statefulset_deletion_timestamp
+            or min_over_time(kube_statefulset_replicas[8m]) == 0
+            or (kube_statefulset_created > time() - 480 unless max_over_time(kube_statefulset_status_replicas_ready[8m]) > 0)
+            or (
+              max_over_time(kube_statefulset_status_replicas_ready[8m]) > 0
+              and on (namespace, statefulset) (kube_statefulset_status_update_revision unless kube_statefulset_status_current_revision)
+            )
+          ),
+          "workload", "$1", "statefulset", "(.+)"), "workload_kind", "StatefulSet", "", "")
+        or label_replace(label_replace(
+          kube_daemonset_status_number_ready == 0
+          and on (namespace, daemonset) kube_daemonset_status_desired_number_scheduled > 0
+          unless on (namespace, daemonset) (
+            kube_daemonset_deletion_timestamp
+            or min_over_time(kube_daemonset_status_desired_number_scheduled[8m]) == 0
+            or (kube_daemonset_created > time() - 480 unless max_over_time(kube_daemonset_status_number_ready[8m]) > 0)
+            or (max_over_time(kube_daemonset_status_number_ready[8m]) > 0 and changes(kube_daemonset_metadata_generation[8m]) > 0)
+          ),
+          "workload", "$1", "daemonset", "(.+)"), "workload_kind", "DaemonSet", "", "")
+      )
+    for: 2m
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: No pod of a Deployment, StatefulSet or DaemonSet is ready, although some should be.
+      description: No pod of {{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} is ready.
+      action: Read the workload's events for failed probes or pods that cannot be created, and check its nodes. If a rollout preceded this, undo it.
+      link: &workload /workload/{{ $labels.namespace }}/{{ $labels.workload_kind }}/{{ $labels.workload }}
+
   - alert: DeploymentRolloutStuck
     expr: |
       max by (namespace, deployment) (
@@ -321,22 +376,56 @@ groups:
       action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, when you suspend the CronJob, or 3 hours after the Job is deleted.
       link: /workload/{{ $labels.namespace }}/CronJob/{{ $labels.cronjob }}
 
+  # The window bridges the moments in which a failing autoscaler works, and adds a minute to "for".
+  # ScalingActive is also false while the workload is scaled to zero.
+  - alert: AutoscalerFailing
+    expr: |
+      group by (namespace, horizontalpodautoscaler) (
+        sum by (namespace, horizontalpodautoscaler) (
+          avg_over_time(kube_horizontalpodautoscaler_status_condition{condition=~"AbleToScale|ScalingActive", status="false"}[2m])
+        ) > 0.5
+        and on (namespace, horizontalpodautoscaler) (
+          kube_horizontalpodautoscaler_status_current_replicas > 0
+          or kube_horizontalpodautoscaler_spec_min_replicas == 0
+          or kube_horizontalpodautoscaler_status_condition{condition="AbleToScale", status="false"} == 1
+        )
+      )
+      * on (namespace, horizontalpodautoscaler) group_left (workload_kind, workload)
+      label_replace(
+        label_replace(kube_horizontalpodautoscaler_info, "workload", "$1", "scaletargetref_name", "(.+)"),
+        "workload_kind", "$1", "scaletargetref_kind", "(.+)"
+      )
+    for: 4m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: An autoscaler cannot get its metric, or cannot scale.
+      description: HorizontalPodAutoscaler {{ $labels.horizontalpodautoscaler }} of {{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} fails.
+      action: Read the controller's message in the workload's events. Check the name of the metric, the API that serves it, and the requests of the pods.
+      link: *workload
+
+  # The result names the workload for the message. The empty labels remove it from the alert.
   - alert: AutoscalerAtMaximum
     expr: |
       max by (namespace, horizontalpodautoscaler) (
         kube_horizontalpodautoscaler_status_desired_replicas
         >= (kube_horizontalpodautoscaler_spec_max_replicas > kube_horizontalpodautoscaler_spec_min_replicas)
       )
+      * on (namespace, horizontalpodautoscaler) group_left (workload_kind, workload)
+      label_replace(
+        label_replace(kube_horizontalpodautoscaler_info, "workload", "$1", "scaletargetref_name", "(.+)"),
+        "workload_kind", "$1", "scaletargetref_kind", "(.+)"
+      )
       and on (namespace, horizontalpodautoscaler)
       kube_horizontalpodautoscaler_status_condition{condition="ScalingLimited", status="true"} == 1
     for: 15m
     keep_firing_for: 10m
-    labels: {severity: warning}
+    labels: {severity: warning, workload_kind: "", workload: ""}
     annotations:
       summary: An autoscaler needs more pods than its maximum allows.
-      description: HorizontalPodAutoscaler {{ $labels.namespace }}/{{ $labels.horizontalpodautoscaler }} needs more than its maximum of {{ $value }} pods.
+      description: HorizontalPodAutoscaler {{ $labels.namespace }}/{{ $labels.horizontalpodautoscaler }} needs more than its maximum of {{ $value }} pods for {{ $labels.workload_kind }} {{ $labels.workload }}.
       action: If the load is expected, raise maxReplicas.
-      link: *namespace
+      link: *workload
 
   # Quotas on the number of other objects are often used up on purpose.
   - alert: QuotaAlmostUsed

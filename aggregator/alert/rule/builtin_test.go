@@ -34,6 +34,7 @@ func written(t *testing.T, text string) storage.Queryable {
 	text = strings.NewReplacer(
 		"$c", `namespace="shop", pod="web", uid="1", container="app"`, "$p", `namespace="shop", pod="web", uid="1"`,
 		"$v", `namespace="shop", persistentvolumeclaim="data", node="n1"`, "$fs", `node="n1", mountpoint="/", fstype="ext4"`,
+		"$d", `namespace="shop", deployment="web"`, "$h", `namespace="shop", horizontalpodautoscaler="web"`,
 	).Replace(text)
 	var all []engine.Series
 	for line := range strings.Lines(text) {

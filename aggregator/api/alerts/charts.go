@@ -21,6 +21,8 @@ type Chart struct {
 	Title string `json:"title,omitempty"`
 	// Query is PromQL. That of a built-in rule may contain [ObjectPlaceholder].
 	Query string `json:"query"`
+	// WorkloadLabels, if set, has the two labels by which [ObjectPlaceholder] selects the kind and the name of a workload.
+	WorkloadLabels []string `json:"workloadLabels,omitempty"`
 	// Unit is bytes, share, seconds or empty.
 	Unit string `json:"unit,omitempty"`
 	// Threshold is the value at which the rule's condition begins to hold, if there is one.

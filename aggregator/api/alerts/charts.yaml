@@ -1,5 +1,6 @@
 # The chart that explains each built-in alert. $object stands for the matchers of the alert's object, or of the
 # namespace that its link opens. It must be the last matcher of a selector, because it may be empty.
+# A workload is selected as in kube-state-metrics, unless workloadLabels names the labels for its kind and its name.
 ContainerCrashLooping:
   title: Restarts of each container
   query: max by (container) (kube_pod_container_status_restarts_total{$object} or kube_pod_init_container_status_restarts_total{$object})
@@ -22,6 +23,17 @@ PodsUnschedulable:
   threshold: 600
   query: time() - max by (pod) (kube_pod_status_unscheduled_time{$object})
 
+WorkloadDown:
+  title: Pods of the workload
+  query: |
+    max by (pods) (
+      label_replace(kube_deployment_spec_replicas{$object}, "pods", "desired", "", "")
+      or label_replace(kube_deployment_status_replicas_ready{$object}, "pods", "ready", "", "")
+      or label_replace(kube_statefulset_replicas{$object}, "pods", "desired", "", "")
+      or label_replace(kube_statefulset_status_replicas_ready{$object}, "pods", "ready", "", "")
+      or label_replace(kube_daemonset_status_desired_number_scheduled{$object}, "pods", "desired", "", "")
+      or label_replace(kube_daemonset_status_number_ready{$object}, "pods", "ready", "", "")
+    )
 DeploymentRolloutStuck: &deployment
   title: Pods of the Deployment
   query: |
@@ -65,13 +77,25 @@ CronJobFailing:
       label_replace(kube_cronjob_status_last_schedule_time{$object}, "since", "last run", "", "")
       or label_replace(kube_cronjob_status_last_successful_time{$object} or kube_cronjob_created{$object}, "since", "last success", "", "")
     )
+AutoscalerFailing:
+  title: Conditions of each autoscaler, which are 1 while they are true
+  workloadLabels: &scaleTarget [scaletargetref_kind, scaletargetref_name]
+  query: |
+    max by (horizontalpodautoscaler, condition) (
+      kube_horizontalpodautoscaler_info{$object} * on (namespace, horizontalpodautoscaler) group_right ()
+      kube_horizontalpodautoscaler_status_condition{condition=~"AbleToScale|ScalingActive", status="true"}
+    )
 AutoscalerAtMaximum:
   title: Desired pods of each autoscaler, as a share of its maximum
   unit: share
   threshold: 1
+  workloadLabels: *scaleTarget
   query: |
-    max by (horizontalpodautoscaler) (kube_horizontalpodautoscaler_status_desired_replicas{$object})
-    / max by (horizontalpodautoscaler) (kube_horizontalpodautoscaler_spec_max_replicas{$object})
+    max by (horizontalpodautoscaler) (
+      kube_horizontalpodautoscaler_info{$object}
+      * on (namespace, horizontalpodautoscaler) kube_horizontalpodautoscaler_status_desired_replicas
+      / on (namespace, horizontalpodautoscaler) kube_horizontalpodautoscaler_spec_max_replicas
+    )
 QuotaAlmostUsed:
   title: Used share of each quota
   unit: share

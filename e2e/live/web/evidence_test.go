@@ -50,7 +50,7 @@ func (s *story) exampleLink(r rule.Rule) string {
 	namespace, name := "shop", ""
 	for label, example := range map[string]string{
 		"pod": "shop/" + s.incident("leak").Pod, "deployment": "shop/checkout", "statefulset": "data/postgres", "daemonset": "logging/fluent-bit",
-		"job_name": "analytics/train-model", "cronjob": "analytics/nightly-report", "node": "/node-1",
+		"job_name": "analytics/train-model", "cronjob": "analytics/nightly-report", "node": "/node-1", "workload": "shop/Deployment/checkout",
 	} {
 		if strings.Contains(link[1], "$labels."+label) {
 			namespace, name, _ = strings.Cut(example, "/")

@@ -6,6 +6,7 @@
 #   problems  its problems, if they differ on purpose. The reason is in "because".
 #   volume    what the kubelet reports about a claim; see volumeSample.
 #
+# The alerts of an autoscaler are listed at its workload.
 # PodsUnschedulable names only a namespace, so each pod without a node has a namespace of its name.
 
 apiVersion: v1
@@ -463,13 +464,13 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {namespace: shop, name: stuck, annotations: {alerts: DeploymentRolloutStuck}}
 spec: {replicas: 2}
-status: {conditions: [{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}]}
+status: {readyReplicas: 1, conditions: [{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}]}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {namespace: shop, name: degraded, annotations: {alerts: DeploymentReplicasMissing}}
 spec: {replicas: 2}
-status: {availableReplicas: 1, conditions: [{type: Progressing, status: "True", reason: NewReplicaSetAvailable}]}
+status: {readyReplicas: 1, availableReplicas: 1, conditions: [{type: Progressing, status: "True", reason: NewReplicaSetAvailable}]}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -492,7 +493,7 @@ status: {replicas: 3, readyReplicas: 2, updatedReplicas: 3, currentRevision: one
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {namespace: shop, name: stuck, annotations: {alerts: DaemonSetRolloutStuck}}
-status: {desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 7, numberUnavailable: 1}
+status: {numberReady: 7, desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 7, numberUnavailable: 1}
 ---
 apiVersion: v1
 kind: Pod
@@ -508,7 +509,7 @@ status:
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {namespace: shop, name: degraded, annotations: {alerts: DaemonSetPodsMissing}}
-status: {desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 9, numberUnavailable: 1}
+status: {numberReady: 7, desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 9, numberUnavailable: 1}
 ---
 apiVersion: v1
 kind: Pod
@@ -524,7 +525,7 @@ status:
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {namespace: shop, name: explained}
-status: {desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 9, numberUnavailable: 2}
+status: {numberReady: 7, desiredNumberScheduled: 9, currentNumberScheduled: 9, updatedNumberScheduled: 9, numberUnavailable: 2}
 ---
 apiVersion: v1
 kind: Pod
@@ -591,11 +592,118 @@ metadata: {namespace: shop, name: running}
 spec: {schedule: "@hourly", failedJobsHistoryLimit: 0}
 status: {lastScheduleTime: "1999-12-31T23:00:00Z", lastSuccessfulTime: "1999-12-31T22:01:00Z", active: [{name: running-1}]}
 ---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: down, annotations: {alerts: WorkloadDown DeploymentReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: DeploymentReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: deleting, deletionTimestamp: "2000-01-01T00:00:00Z", annotations: {alerts: DeploymentReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: scaled-to-zero}
+spec: {replicas: 0}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {namespace: shop, name: down, annotations: {alerts: WorkloadDown StatefulSetReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: StatefulSetReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {namespace: shop, name: deleting, deletionTimestamp: "2000-01-01T00:00:00Z", annotations: {alerts: StatefulSetReplicasMissing}}
+spec: {replicas: 1}
+status: {replicas: 1, updatedReplicas: 1}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {namespace: shop, name: scaled-to-zero}
+spec: {replicas: 0}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: rolling}
+spec: {replicas: 2}
+status: {readyReplicas: 1, conditions: [{type: Progressing, status: "True", reason: ReplicaSetUpdated}]}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {namespace: shop, name: down, annotations: {alerts: WorkloadDown}}
+status: {desiredNumberScheduled: 2}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z"}
+status: {desiredNumberScheduled: 2}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {namespace: shop, name: deleting, deletionTimestamp: "2000-01-01T00:00:00Z"}
+status: {desiredNumberScheduled: 2}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {namespace: shop, name: without-nodes}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: busy, annotations: {alerts: AutoscalerAtMaximum}}
+spec: {replicas: 4}
+status: {readyReplicas: 4, availableReplicas: 4}
+---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
-metadata: {namespace: shop, name: web, annotations: {alerts: AutoscalerAtMaximum}}
-spec: {minReplicas: 1, maxReplicas: 4}
-status: {desiredReplicas: 4, conditions: [{type: ScalingLimited, status: "True"}]}
+metadata: {namespace: shop, name: web}
+spec: {scaleTargetRef: {kind: Deployment, name: busy}, minReplicas: 1, maxReplicas: 4}
+status: {desiredReplicas: 4, conditions: [{type: ScalingLimited, status: "True", lastTransitionTime: "1999-12-31T23:00:00Z"}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: without-metric, annotations: {alerts: AutoscalerFailing}}
+spec: {replicas: 4}
+status: {readyReplicas: 4, availableReplicas: 4}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {namespace: shop, name: by-queue}
+spec: {scaleTargetRef: {kind: Deployment, name: without-metric}, minReplicas: 1, maxReplicas: 4}
+status: {currentReplicas: 4, conditions: [{type: ScalingActive, status: "False", reason: FailedGetPodsMetric}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: locked, annotations: {alerts: AutoscalerFailing}}
+spec: {replicas: 4}
+status: {readyReplicas: 4, availableReplicas: 4}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {namespace: shop, name: refused}
+spec: {scaleTargetRef: {kind: Deployment, name: locked}, minReplicas: 1, maxReplicas: 4}
+status: {conditions: [{type: AbleToScale, status: "False", reason: FailedGetScale}]}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {namespace: shop, name: disabled}
+spec: {scaleTargetRef: {kind: Deployment, name: scaled-to-zero}, minReplicas: 1, maxReplicas: 4}
+status: {conditions: [{type: ScalingActive, status: "False", reason: ScalingDisabled}]}
 ---
 apiVersion: v1
 kind: ResourceQuota

@@ -3,6 +3,7 @@
 # A kube_* series that starts at minute 0 also has its first value in the two minutes before.
 # An alert is listed with the labels of its rule's result.
 # $c stands for the labels of a container, $p of its pod, $v of a volume and $fs of a file system.
+# $d stands for the labels of a Deployment, and $h of an autoscaler.
 - name: a crash loop fires once, although the container runs for 8 minutes in between
   series: |
     kube_pod_container_status_restarts_total{$c} 0 3 4 5x9 6x12 7x160
@@ -174,6 +175,56 @@
     kube_pod_container_resource_limits{$p, container="proxy", node="n1", resource="memory"} 1e9x180
   fires: ['ContainerNearMemoryLimit{container="app", namespace="shop", node="n1", pod="web"} 15-75']
 
+- name: a Deployment has no ready pod for 2 minutes, and later for 20
+  series: |
+    kube_deployment_spec_replicas{$d} 2x180
+    kube_deployment_status_replicas_ready{$d} 2x9 0x1 2x47 0x19 2x100
+  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 62-82']
+- name: a Deployment is scaled to zero, and takes 9 minutes to start again
+  series: |
+    kube_deployment_spec_replicas{$d} 2x9 0x49 2x120
+    kube_deployment_status_replicas_ready{$d} 2x9 0x58 2x111
+- name: a new Deployment never starts
+  series: |
+    kube_deployment_created{$d} 60000x180
+    kube_deployment_spec_replicas{$d} 2x180
+    kube_deployment_status_replicas_ready{$d} 0x180
+    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} 1x180
+  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 10-']
+- name: a new Deployment fails soon after its start
+  series: |
+    kube_deployment_created{$d} 60000x180
+    kube_deployment_spec_replicas{$d} 2x180
+    kube_deployment_status_replicas_ready{$d} 0 2 0x178
+  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 4-']
+- name: the old pods of a Deployment take 4 minutes to end, and the new ones 4 to start
+  series: |
+    kube_deployment_spec_replicas{$d} 2x180
+    kube_deployment_metadata_generation{$d} 1x59 2x120
+    kube_deployment_status_replicas_ready{$d} 2x59 0x7 2x112
+    kube_deployment_status_replicas_updated{$d} 2x59 0x3 2x116
+    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} _x64 1x3
+- name: a rollout leaves a Deployment without ready pods
+  series: |
+    kube_deployment_spec_replicas{$d} 2x180
+    kube_deployment_status_replicas_ready{$d} 2x59 0x120
+    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} _x60 1x120
+  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 69-']
+- name: the only pod of a StatefulSet takes 6 minutes for an update, and later fails
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 1x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 1x59 0x5 1x53 0x5 1x54
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x65
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="b"} _x66 1x114
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="a"} 1x59
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} _x60 1x120
+  fires: ['WorkloadDown{namespace="shop", workload="db", workload_kind="StatefulSet"} 122-128']
+- name: a DaemonSet gets its first node, is updated, and fails
+  series: |
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 0x29 1x150
+    kube_daemonset_metadata_generation{namespace="shop", daemonset="log"} 1x59 2x120
+    kube_daemonset_status_number_ready{namespace="shop", daemonset="log"} 0x34 1x24 0x4 1x54 0x60
+  fires: ['WorkloadDown{namespace="shop", workload="log", workload_kind="DaemonSet"} 122-']
 - name: a stuck rollout of a Deployment is one alert
   series: |
     kube_deployment_spec_replicas{namespace="shop", deployment="web"} 4x180
@@ -238,9 +289,10 @@
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x180
     kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
     kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
-  fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 15-']
+  fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 15-', 'WorkloadDown{namespace="shop", workload="db", workload_kind="StatefulSet"} 2-']
 - name: a StatefulSet starts its pods in turn, and later loses one
   series: |
+    kube_statefulset_created{namespace="shop", statefulset="db"} 60000x180
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 4x180
     kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 0x9 1x9 2x9 3x9 4x59 3x80
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x9 2x9 3x9 4x150
@@ -394,19 +446,40 @@
     kube_job_failed{namespace="shop", job_name="report-1", condition="true"} _x5 1x175
     kube_cronjob_spec_suspend{namespace="shop", cronjob="report"} 0x59 1x120
   fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-62']
+- name: an autoscaler lacks its metric for 3 minutes, and later for 30
+  series: |
+    kube_horizontalpodautoscaler_info{$h, scaletargetref_kind="Deployment", scaletargetref_name="api"} 1x180
+    kube_horizontalpodautoscaler_status_current_replicas{$h} 2x180
+    kube_horizontalpodautoscaler_status_condition{$h, condition="ScalingActive", status="false"} 0x9 1x2 0x46 1x29 0x90
+  fires: ['AutoscalerFailing{horizontalpodautoscaler="web", namespace="shop", workload="api", workload_kind="Deployment"} 65-95']
+- name: an autoscaler lacks its metric, and then cannot scale
+  series: |
+    kube_horizontalpodautoscaler_info{$h, scaletargetref_kind="Deployment", scaletargetref_name="api"} 1x180
+    kube_horizontalpodautoscaler_status_current_replicas{$h} 2x180
+    kube_horizontalpodautoscaler_status_condition{$h, condition="ScalingActive", status="false"} 0x59 1x2 0x117
+    kube_horizontalpodautoscaler_status_condition{$h, condition="AbleToScale", status="false"} 0x62 1x117
+  fires: ['AutoscalerFailing{horizontalpodautoscaler="web", namespace="shop", workload="api", workload_kind="Deployment"} 65-']
+- name: the workload of an autoscaler is scaled to zero
+  series: |
+    kube_horizontalpodautoscaler_info{$h, scaletargetref_kind="Deployment", scaletargetref_name="api"} 1x180
+    kube_horizontalpodautoscaler_spec_min_replicas{$h} 1x180
+    kube_horizontalpodautoscaler_status_current_replicas{$h} 0x180
+    kube_horizontalpodautoscaler_status_condition{$h, condition="ScalingActive", status="false"} 1x180
 - name: an autoscaler is pinned to one size
   series: |
+    kube_horizontalpodautoscaler_info{$h, scaletargetref_kind="Deployment", scaletargetref_name="api"} 1x180
     kube_horizontalpodautoscaler_spec_min_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
     kube_horizontalpodautoscaler_spec_max_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
     kube_horizontalpodautoscaler_status_desired_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
     kube_horizontalpodautoscaler_status_condition{namespace="shop", horizontalpodautoscaler="web", condition="ScalingLimited", status="true"} 1x180
 - name: an autoscaler is limited by its minimum, then content at its maximum, then limited by it
   series: |
+    kube_horizontalpodautoscaler_info{$h, scaletargetref_kind="Deployment", scaletargetref_name="api"} 1x180
     kube_horizontalpodautoscaler_spec_min_replicas{namespace="shop", horizontalpodautoscaler="web"} 2x180
     kube_horizontalpodautoscaler_spec_max_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
     kube_horizontalpodautoscaler_status_desired_replicas{namespace="shop", horizontalpodautoscaler="web"} 2x59 9x120
     kube_horizontalpodautoscaler_status_condition{namespace="shop", horizontalpodautoscaler="web", condition="ScalingLimited", status="true"} 1x59 0x59 1x60
-  fires: ['AutoscalerAtMaximum{horizontalpodautoscaler="web", namespace="shop"} 135-']
+  fires: ['AutoscalerAtMaximum{horizontalpodautoscaler="web", namespace="shop", workload="api", workload_kind="Deployment"} 135-']
 - name: quotas that are used up, zero, and for other objects
   series: |
     kube_resourcequota{namespace="shop", resourcequota="q", resource="requests.cpu", type="hard"} 10x180

@@ -993,6 +993,10 @@ components:
         phase:
           description: The phase of the pod, such as `Running`.
           type: string
+        ready:
+          description: Whether the pod is ready. It is absent if that is unknown,
+            or if the pod has ended or is being deleted.
+          type: boolean
         requests:
           description: The pod-level requests in force, not the sum of its containers'
             requests.
@@ -1375,6 +1379,10 @@ components:
                 items:
                   type: string
                 type: array
+              autoscaler:
+                description: The name of the HorizontalPodAutoscaler, for a problem
+                  with it. The object is then its workload.
+                type: string
               container:
                 description: The container, if it concerns one.
                 type: string
@@ -1383,8 +1391,14 @@ components:
                 format: int64
                 type: integer
               detail:
-                description: A description of the problem.
+                description: A description of the problem, and then of its effects.
                 type: string
+              effects:
+                description: The types of the problems that this one causes. They
+                  have no entries of their own, and are not in `counts`.
+                items:
+                  type: string
+                type: array
               fullAt:
                 description: When a leak reaches the memory limit.
                 format: int64
@@ -1393,7 +1407,8 @@ components:
                 description: The kind of the object.
                 type: string
               message:
-                description: The scheduler's message about a pod without a node, if
+                description: The message of the scheduler about a pod without a node,
+                  of a controller that cannot create pods, or of an autoscaler, if
                   the caller may list events.
                 type: string
               name:
@@ -1656,6 +1671,26 @@ components:
                   have a sample at the end of the period.
                 format: int64
                 type: integer
+              readiness:
+                description: For a pod or workload, its current readiness, if that
+                  is known and the period ends now.
+                properties:
+                  desired:
+                    description: The number of pods that a Deployment, StatefulSet
+                      or DaemonSet should have. For other kinds, it is the number
+                      of existing pods.
+                    format: int64
+                    type: integer
+                  ready:
+                    description: The number of ready pods. It may exceed `desired`
+                      during a rollout.
+                    format: int64
+                    type: integer
+                required:
+                - ready
+                - desired
+                title: Readiness
+                type: object
               restarts:
                 description: The restarts in the period. Nodes have none.
                 format: int64
@@ -1848,6 +1883,33 @@ components:
     Workload:
       description: The pods of one top controller.
       properties:
+        autoscalers:
+          description: Its current HorizontalPodAutoscalers, if they are known and
+            the period ends now.
+          items:
+            properties:
+              maxReplicas:
+                description: Its upper limit of pods.
+                format: int64
+                type: integer
+              minReplicas:
+                description: Its lower limit of pods.
+                format: int64
+                type: integer
+              name:
+                description: Its name.
+                type: string
+              trouble:
+                description: What keeps it from scaling now, with the controller's
+                  reason, such as `cannot scale (FailedGetScale)`.
+                type: string
+            required:
+            - name
+            - minReplicas
+            - maxReplicas
+            title: Autoscaler
+            type: object
+          type: array
         containers:
           description: The statistics of each container, over all pods.
           items:
@@ -2133,6 +2195,25 @@ components:
           description: The number of `pods` on nodes that did not respond.
           format: int64
           type: integer
+        readiness:
+          description: Its current readiness, if that is known and the period ends
+            now. Jobs and CronJobs have none.
+          properties:
+            desired:
+              description: The number of pods that a Deployment, StatefulSet or DaemonSet
+                should have. For other kinds, it is the number of existing pods.
+              format: int64
+              type: integer
+            ready:
+              description: The number of ready pods. It may exceed `desired` during
+                a rollout.
+              format: int64
+              type: integer
+          required:
+          - ready
+          - desired
+          title: Readiness
+          type: object
         regressed:
           description: True if the rollout has clearly raised errors or latency.
           type: boolean

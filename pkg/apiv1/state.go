@@ -50,6 +50,8 @@ type PodState struct {
 	Workload state.Owner       `json:"workload,omitzero"`
 	Labels   map[string]string `json:"labels,omitempty"`
 	Phase    string            `json:"phase,omitempty"`
+	// Ready is nil if it is unknown, or if the pod has ended or is being deleted.
+	Ready *bool `json:"ready,omitempty"`
 	// Created and Ended are in Unix seconds. Ended is when the pod finished or was deleted, and
 	// EndReason is why, such as Completed or Evicted.
 	Created   int64  `json:"created,omitempty"`

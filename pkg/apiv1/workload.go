@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -77,6 +78,9 @@ type Workload struct {
 	// Missing is the number of Pods on nodes that did not respond.
 	Missing int `json:"podsMissing,omitempty"`
 	WorkloadPods
+	// Readiness and Autoscalers are set if they are known, and the period ends now.
+	Readiness   *health.Readiness   `json:"readiness,omitempty"`
+	Autoscalers []health.Autoscaler `json:"autoscalers,omitempty"`
 	// Revisions lists the newest revisions, oldest first. NotListed counts the others.
 	Revisions []Revision `json:"revisions,omitempty"`
 	NotListed int        `json:"revisionsNotListed,omitempty"`

@@ -167,9 +167,9 @@ func (r *podReport) title() (text string) {
 		case s.Ended != 0:
 			text += fmt.Sprintf(" ended at %s: %s.", moment(s.Ended, r.now.Location()), s.EndReason)
 		case r.period.end.IsZero():
-			text += " is " + s.Phase + "."
+			text += " is " + s.Phase + podReadiness(s.Ready) + "."
 		default:
-			text += " was " + s.Phase + "."
+			text += " was " + s.Phase + podReadiness(s.Ready) + "."
 		}
 	} else if r.moved {
 		text = fmt.Sprintf("The last known sample of %s is from %s.", r.name, moment(r.period.end.Unix(), r.now.Location()))
@@ -205,6 +205,9 @@ func (r *podReport) tables() []table {
 			}
 			if c.LastTermination != "" {
 				last = c.LastTermination + " " + clock(c.LastTerminationTime, r.now)
+			}
+			if r.State.isUnreadyIn(&c) {
+				status += ", not ready"
 			}
 			if r.State.Ended != 0 && c.State != "terminated" {
 				status = "was " + status

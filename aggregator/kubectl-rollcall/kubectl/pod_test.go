@@ -48,3 +48,19 @@ func TestPodHasOnlyRemarksThatConcernIt(t *testing.T) {
 		}
 	}
 }
+
+func TestPodShowsItsReadiness(t *testing.T) {
+	const app = `"containers":[{"name":"app","state":"running"}]`
+	for fields, want := range map[string][]string{
+		`"ready":false,` + app: {"is Running and not ready.", "running, not ready"},
+		`"ready":true,` + app:  {"is Running and ready."},
+		app:                    {"is Running."},
+	} {
+		out := call(t.Context(), false, "pod", "p", "-n", "shop", "--server", podBesideDeadNode(t, fields))
+		for _, text := range want {
+			if !strings.Contains(out, text) {
+				t.Errorf("with %s, the output lacks %q:\n%s", fields, text, out)
+			}
+		}
+	}
+}

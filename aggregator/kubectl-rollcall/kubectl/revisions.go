@@ -89,7 +89,7 @@ func (r *revisions) tables() []table {
 			[]string{c.Name, "cpu", millicores(c.Requests.CPU), millicores(to.Requests.CPU), millicores(c.Limits.CPU), millicores(to.Limits.CPU), "-"},
 			[]string{c.Name, "memory", mebibytes(c.Requests.Memory), mebibytes(to.Requests.Memory), mebibytes(c.Limits.Memory), mebibytes(to.Limits.Memory), strconv.Itoa(c.OOMKills)})
 	}
-	return []table{past, revisionTraffic(w), {title: strings.Join(w.TrafficNotes, " ")}, {title: w.Verdict}, advice}
+	return []table{{title: workloadHealth(&w)}, past, revisionTraffic(w), {title: strings.Join(w.TrafficNotes, " ")}, {title: w.Verdict}, advice}
 }
 
 func revisionName(v client.Revision) string {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -48,12 +49,14 @@ type entity struct {
 	OOMKills int   `json:"oomKills,omitempty"`
 	CPU      usage `json:"cpu"`
 	Memory   usage `json:"memory"`
+	// Readiness is nil if it is unknown.
+	Readiness *health.Readiness `json:"readiness,omitempty"`
 }
 
 func newEntity(item top.Item) entity {
 	e := entity{
 		Namespace: item.Namespace, Kind: item.Kind, Name: item.Name, Node: item.Node,
-		Pods: item.Pods, Restarts: item.Restarts, OOMKills: item.OOMKills,
+		Pods: item.Pods, Restarts: item.Restarts, OOMKills: item.OOMKills, Readiness: item.Readiness,
 		CPU: newUsage(item.CPU, item.Allocatable.CPU), Memory: newUsage(item.Memory, item.Allocatable.Memory),
 	}
 	if item.Container != "" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
@@ -160,6 +161,7 @@ func (u *usages) table() table {
 			{title: "POD", rank: when(some(func(e entity) bool { return e.Pod != "" }), 0)},
 			{title: "NAME"},
 			{title: "PODS", rank: when(u.of == top.Namespaces || u.of == top.Workloads, rankPods)},
+			readyColumn(u.Items, func(e entity) *health.Readiness { return e.Readiness }),
 		},
 		u.columns(top.CPU), u.columns(top.Memory),
 		[]column{
@@ -175,7 +177,7 @@ func (u *usages) table() table {
 			name += " (gone)"
 		}
 		t.rows = append(t.rows, slices.Concat(
-			[]string{e.Namespace, e.Pod, name, strconv.Itoa(e.Pods)},
+			[]string{e.Namespace, e.Pod, name, strconv.Itoa(e.Pods), readyCell(e.Readiness)},
 			u.cells(e.CPU, millicores), u.cells(e.Memory, mebibytes),
 			[]string{strconv.Itoa(e.Restarts), strconv.Itoa(e.OOMKills), clock(e.LastSeen, u.now), cmp.Or(e.Node, "-")},
 		))

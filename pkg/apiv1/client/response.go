@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
@@ -100,6 +101,9 @@ type Workload struct {
 	Notes      []string `json:"notes,omitempty"`
 	Patch      string   `json:"patch,omitempty"`
 	PodSpec    string   `json:"podSpec,omitempty"`
+
+	Readiness   *health.Readiness   `json:"readiness,omitempty"`
+	Autoscalers []health.Autoscaler `json:"autoscalers,omitempty"`
 
 	Regressed     bool                 `json:"regressed,omitempty"`
 	Traffic       *apiv1.Traffic       `json:"traffic,omitempty"`

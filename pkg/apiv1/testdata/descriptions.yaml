@@ -121,6 +121,7 @@
     workload: The top controller of the pod.
     labels: The labels of the pod.
     phase: The phase of the pod, such as `Running`.
+    ready: Whether the pod is ready. It is absent if that is unknown, or if the pod has ended or is being deleted.
     created: When the pod was created.
     ended: When the pod finished or was deleted.
     endReason: "Why it ended: `Completed`, `Deleted`, or a reason from Kubernetes such as `Evicted`."
@@ -205,6 +206,7 @@
     first: The item's first slot in the period.
     last: The item's last slot in the period.
     gone: True if it has no sample at the end of the period; its node may be three slots late. A pod that still existed, such as one in a crash loop, is not gone, but has no `last` value either.
+    readiness: For a pod or workload, its current readiness, if that is known and the period ends now.
     allocatable: The allocatable resources of a node.
     cpu: The statistics of CPU, if there are samples.
     memory: The statistics of memory, if there are samples.
@@ -264,6 +266,8 @@
     limits: The pod-level limits of the newest pod.
     containers: The statistics of each container, over all pods.
     podsMissing: The number of `pods` on nodes that did not respond.
+    readiness: Its current readiness, if that is known and the period ends now. Jobs and CronJobs have none.
+    autoscalers: Its current HorizontalPodAutoscalers, if they are known and the period ends now.
     traffic: The requests that it served, if the path names a namespace and its metrics are recognized.
     revisions: For a single workload, its newest revisions, oldest first.
     revisionsNotListed: The number of entries that `revisions` omits.
@@ -275,6 +279,20 @@
     notes: What to know before you apply the recommendation, such as a raise that was omitted or the loss of the QoS class Guaranteed.
     patch: For a single workload, the recommendation as a strategic merge patch in YAML. It keeps the order of containers, and omits limits that stay.
     podSpec: The values of the recommendation for a Job, a single pod or a custom resource, which accept no patch.
+
+- title: Readiness
+  about: The ready pods of a workload. A single pod counts as a workload with one desired pod.
+  fields:
+    ready: The number of ready pods. It may exceed `desired` during a rollout.
+    desired: The number of pods that a Deployment, StatefulSet or DaemonSet should have. For other kinds, it is the number of existing pods.
+
+- title: Autoscaler
+  about: A HorizontalPodAutoscaler.
+  fields:
+    name: Its name.
+    minReplicas: Its lower limit of pods.
+    maxReplicas: Its upper limit of pods.
+    trouble: What keeps it from scaling now, with the controller's reason, such as `cannot scale (FailedGetScale)`.
 
 - title: Revision
   about: The pods of a workload that have the same template.
@@ -441,8 +459,10 @@
     fullAt: When a leak reaches the memory limit.
     count: The number of objects that have the problem.
     reason: The reason from Kubernetes, such as `Unschedulable`. For the type `retention`, it names the limit.
-    detail: A description of the problem.
-    message: The scheduler's message about a pod without a node, if the caller may list events.
+    autoscaler: The name of the HorizontalPodAutoscaler, for a problem with it. The object is then its workload.
+    detail: A description of the problem, and then of its effects.
+    effects: The types of the problems that this one causes. They have no entries of their own, and are not in `counts`.
+    message: The message of the scheduler about a pod without a node, of a controller that cannot create pods, or of an autoscaler, if the caller may list events.
     alerts: The names of the firing alerts that report the problem. An alert joins an entry if it is about the same object or workload, and if its name refers to that type. It then raises the entry's severity to its own. The other alerts of one name and namespace share an entry.
 
 - title: Unchecked

@@ -1,10 +1,14 @@
 package top
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // A Runner runs an operation, and passes each record to add, which is safe for concurrent use. If nodes is
@@ -15,6 +19,9 @@ type Runner func(o *Operation, nodes []string, add func(node string, record []by
 type Ranking struct {
 	// Result has no items.
 	Result
+	// Readiness, which may be nil, has the readiness of the [Ranking.Objects].
+	Readiness map[state.Ref]*health.Readiness
+
 	request *Request
 	best    []*summary
 	seconds [2][]int64 // of the sum, in each step
@@ -24,11 +31,27 @@ type Ranking struct {
 func (r *Ranking) All() iter.Seq[Item] {
 	return func(yield func(Item) bool) {
 		for _, s := range r.best {
-			if !yield(r.request.item(s, &r.seconds)) {
+			item := r.request.item(s, &r.seconds)
+			item.Readiness = r.Readiness[s.object()]
+			if !yield(item) {
 				return
 			}
 		}
 	}
+}
+
+// Objects returns the items of a ranking of pods or workloads, without UIDs.
+func (r *Ranking) Objects() []state.Ref {
+	objects := make([]state.Ref, len(r.best))
+	for i, s := range r.best {
+		objects[i] = s.object()
+	}
+	return objects
+}
+
+// object returns the pod or the workload that a key names.
+func (k key) object() state.Ref {
+	return state.Ref{Kind: cmp.Or(k.kind, state.KindPod), Namespace: k.namespace, Name: k.name}
 }
 
 // Rank computes a ranking. It calls reserve with each change of its memory, in bytes, and stops if that fails.

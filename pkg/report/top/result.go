@@ -1,6 +1,9 @@
 package top
 
-import "github.com/rollcall-metrics/rollcall/pkg/state"
+import (
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
 
 // A Result is a ranking, as /api/v1/top returns it. CPU is in millicores, memory in bytes, and times are
 // in Unix seconds.
@@ -48,6 +51,8 @@ type Item struct {
 	Pods     int `json:"pods,omitempty"`
 	Restarts int `json:"restarts,omitempty"`
 	OOMKills int `json:"oomKills,omitempty"`
+	// Readiness is set for a pod or workload if it is known, and the period ends now.
+	Readiness *health.Readiness `json:"readiness,omitempty"`
 	// First and Last are the first and the last slot with a sample, or 0.
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`

@@ -39,7 +39,13 @@ declare global {
   type Series = { metric: Labels; values: Sample[] };
   type Prometheus<T> = { data: T; warnings?: string[]; infos?: string[] };
   type ObjectRef = { kind?: string; namespace?: string; name?: string };
-  type RuleChart = { title?: string; query: string; unit?: 'bytes' | 'share' | 'seconds'; threshold?: number };
+  type RuleChart = {
+    title?: string;
+    query: string;
+    workloadLabels?: string[];
+    unit?: 'bytes' | 'share' | 'seconds';
+    threshold?: number;
+  };
 
   interface Rule {
     name: string;

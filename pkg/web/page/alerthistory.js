@@ -3,7 +3,8 @@
 import { distinguishingLabels } from './alertlabels.js';
 import { node as agent, now, ownFailure } from './api.js';
 import { h, replace, sentence } from './dom.js';
-import { fullName, pathOf } from './events.js';
+import { fullName } from './events.js';
+import { subjectPath } from './problems.js';
 import { matchers, objectOf, plainWarning } from './promql.js';
 import { between, write } from './state.js';
 import { count, moment } from './units.js';
@@ -284,5 +285,5 @@ export class AlertHistory {
  */
 function viewOf(object) {
   const { kind, namespace = '', name = '' } = object;
-  return kind === 'Job' ? ['workload', namespace, kind, name] : (pathOf(object) ?? []);
+  return kind === 'Job' ? ['workload', namespace, kind, name] : (subjectPath(object) ?? []);
 }

@@ -5,6 +5,7 @@ import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
 import { MemoryGrowth, growsBy, maxPods } from './growth.js';
+import { lacksPods, readyText } from './health.js';
 import { highest, newestSlot, resolution, stepFor } from './history.js';
 import { peaksOf } from './peaks.js';
 import { Pace, curve, ending, metrics, order, statColumns, toRow } from './ranking.js';
@@ -200,6 +201,7 @@ export class Breakdown {
       row.namespace && !this.filter.namespace && h('small', {}, h('a', { href: page.link('ns', row.namespace) }, row.namespace)),
       row.kind && h('small', {}, row.kind),
       row.pods > 0 && h('small', { class: 'minor' }, count(row.pods, 'pod')),
+      tag(lacksPods(row.readiness) && (this.of === 'pods' ? 'not ready' : readyText(row.readiness)), 'warm'),
       tag(row.oomKills && count(row.oomKills, 'OOM kill'), 'warm'),
       tag(row.restarts > (row.oomKills ?? 0) && count(row.restarts, 'restart'), 'warm'),
       tag(ending(this.of === 'nodes' ? { ...row, node: row.name } : row, coverage))];

@@ -16,8 +16,8 @@ export class AlertChart {
    * @param {ObjectRef} object
    * @param {Labels} [labels] those of an alert. Series with other values are omitted.
    */
-  constructor(page, { title = 'Value of the rule', query, unit, threshold }, object, labels = {}) {
-    const own = labelsOf(object);
+  constructor(page, { title = 'Value of the rule', query, unit, threshold, workloadLabels }, object, labels = {}) {
+    const own = labelsOf(object, workloadLabels);
     // The chart of a built-in alert selects its object. It also shows the object's other containers or disks.
     const required = query.includes('$object') ? [] : Object.entries({ ...labels, ...own });
     this.query = {

@@ -6,6 +6,7 @@ import { h, replace, sentence } from './dom.js';
 import { fullName, pathOf, workloadPath } from './events.js';
 import { unbroken } from './figures.js';
 import { estimate } from './growth.js';
+import { isWorkload } from './promql.js';
 import { write } from './state.js';
 import { failedPart } from './status.js';
 import { count, inPageZone, moment } from './units.js';
@@ -16,10 +17,14 @@ const labels = {
   cut_off: 'Cut off',
   watch_failing: 'Watch failing',
   crash_loop: 'Crash loop',
+  no_ready_pod: 'No ready pod',
+  failing_requests: 'Failing requests',
   bad_rollout: 'Bad rollout',
   oom_kill: 'OOM kill',
   cannot_start: 'Cannot start',
   pending: 'Pending',
+  autoscaler_failing: 'Autoscaler failing',
+  autoscaler_at_maximum: 'Autoscaler at maximum',
   near_memory_limit: 'Near memory limit',
   memory_leak: 'Memory leak',
   throttled: 'CPU throttled',
@@ -33,6 +38,9 @@ const labels = {
 
 /** @param {string} type */
 const label = type => labels[type] ?? type;
+
+/** The details of these types have figures with units. */
+const withFigures = ['bad_rollout', 'failing_requests'];
 
 const mainChecksFailed = 'The main checks could not run, so there may be problems.';
 
@@ -52,13 +60,22 @@ const recent = 3600;
 export const alertsPath = namespace => (namespace ? ['alerts', namespace] : ['alerts']);
 
 /**
+ * @param {ObjectRef} object that of a problem or an alert
+ * @returns {string[] | null} the path of the view that is closest to it
+ */
+export function subjectPath(object) {
+  const { kind = '', namespace = '', name = '' } = object;
+  return isWorkload(object) ? ['workload', namespace, kind, name] : pathOf(object);
+}
+
+/**
  * @param {Page} page
  * @param {ObjectRef} object that of a problem or an alert
  * @param {string} [within] the namespace that the view shows
  * @returns {Child} a link to the view that is closest to the object, or '' if there is no object
  */
 export function objectLink(page, object, within) {
-  const path = pathOf(object);
+  const path = subjectPath(object);
   let name = object.namespace;
   if (object.name) name = within ? object.name : fullName(object);
   return name ? h('a', { href: path && page.link(...path) }, name) : '';
@@ -208,7 +225,7 @@ export class Problems {
    */
   link(problem) {
     const link = objectLink(this.page, problem, this.namespace);
-    const path = pathOf(problem);
+    const path = subjectPath(problem);
     if (problem.type === 'bad_rollout' && problem.since && path && link instanceof Element) {
       const hours = Math.ceil((now() - problem.since) / 3600) + 1;
       link.setAttribute('href', write({ path, time: { range: `${hours}h`, seconds: hours * 3600 } }));
@@ -218,13 +235,13 @@ export class Problems {
 
   /** @param {Problem} problem */
   row(problem) {
-    const { type, severity, since, detail, message, fullAt, alerts = [] } = problem;
+    const { type, severity, since, detail, message, fullAt, effects = [], alerts = [] } = problem;
     const subject = [this.link(problem), this.others(problem)].filter(Boolean);
     const text = h(
       'div',
       {},
       subject.length > 0 && [subject, ': '],
-      type === 'bad_rollout' ? unbroken(detail) : detail,
+      [type, ...effects].some(one => withFigures.includes(one)) ? unbroken(detail) : detail,
       fullAt ? ` That is at about ${estimate(fullAt)}.` : '',
       alerts.map(name => [' ', this.firing(name, problem.namespace)]),
       message && h('span', { class: 'message' }, message),

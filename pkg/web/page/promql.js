@@ -43,11 +43,35 @@ const kindLabels = new Map([
   ['Node', 'node'],
 ]);
 
+/** The kinds in a namespace that alerts and problems may name, and that are not always a workload. */
+const otherKinds = [
+  'Pod',
+  'ReplicaSet',
+  'Job',
+  'PersistentVolumeClaim',
+  'HorizontalPodAutoscaler',
+  'PodDisruptionBudget',
+  'ResourceQuota',
+  'ServiceMonitor',
+  'PodMonitor',
+  'Probe',
+  'ScrapeConfig',
+  'PrometheusRule',
+];
+
+/** @param {ObjectRef} object that of an alert or a problem. A workload may have any kind, such as Rollout. */
+export const isWorkload = ({ kind, namespace }) => Boolean(kind && namespace && !otherKinds.includes(kind));
+
 /**
  * @param {ObjectRef} object
+ * @param {string[]} [workloadLabels] the labels for the kind and the name of a workload, if the series have such labels
  * @returns {Labels} the labels that its series have
  */
-export function labelsOf({ kind = '', namespace, name }) {
+export function labelsOf({ kind = '', namespace, name }, workloadLabels) {
+  if (workloadLabels && namespace && name && isWorkload({ kind, namespace })) {
+    const [kindLabel, nameLabel] = workloadLabels;
+    return { namespace, [kindLabel]: kind, [nameLabel]: name };
+  }
   const label = kindLabels.get(kind);
   return { ...(namespace && { namespace }), ...(label && name && { [label]: name }) };
 }
@@ -57,7 +81,10 @@ export function labelsOf({ kind = '', namespace, name }) {
  * @returns {ObjectRef} the object that they name. If they name none, it has only their namespace.
  */
 export function objectOf(labels) {
-  const { namespace } = labels;
+  const { namespace, workload_kind: workloadKind = '', workload } = labels;
+  const hasWorkload = namespace && workload && workloadKind !== workloadKind.toLowerCase();
+  const hasPart = labels.pod || labels.persistentvolumeclaim;
+  if (hasWorkload && !hasPart) return { kind: workloadKind, namespace, name: workload };
   const found = [...kindLabels].find(([kind, label]) => labels[label] && (kind === 'Node') === !namespace);
   return found ? { kind: found[0], namespace, name: labels[found[1]] } : { namespace };
 }

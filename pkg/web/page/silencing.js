@@ -2,6 +2,7 @@
 // The command that silences an alert, and what it covers. The rules are those of aggregator/silence.
 import { kubectl } from './commands.js';
 import { h } from './dom.js';
+import { isWorkload } from './promql.js';
 
 /** The silence of such an object also covers its pods. */
 const withPods = ['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'CronJob', 'Job', 'Node'];
@@ -17,7 +18,11 @@ function scopeOf({ kind, namespace, name }) {
  * @param {{labels: Labels, object?: ObjectRef}} alert
  * @returns {Child}
  */
-export function silenceCommand({ labels, object = {} }) {
+export function silenceCommand({ labels, object: subject = {} }) {
+  // Aggregators read no annotations of a custom workload.
+  const isCustom = isWorkload(subject) && !withPods.includes(subject.kind ?? '');
+  /** @type {ObjectRef} */
+  const object = isCustom ? { namespace: subject.namespace } : subject;
   const { kind, namespace, name } = object;
   let target = ['--all-namespaces'];
   if (kind) target = [`${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])];

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -69,7 +70,11 @@ func (s *Source) readPod(ctx context.Context, f state.Filter, timeout time.Durat
 	if last := lives[len(lives)-1]; last.Pod.Node == "" && last.End != 0 && err != nil {
 		return nil, err // It may have been scheduled to a missing node instead of deleted.
 	}
-	return stateOf(lives), err
+	p := stateOf(lives)
+	if len(covered.Unwatched) > 0 { // The last known readiness may be outdated.
+		p.Ready = nil
+	}
+	return p, err
 }
 
 // lacking describes the states that a query could not read. It returns nil if there are none.
@@ -92,6 +97,9 @@ func stateOf(lives []workload.Life) *apiv1.PodState {
 	p := &apiv1.PodState{
 		Node: l.Pod.Node, Workload: l.Workload(l.Name), Labels: map[string]string{}, Phase: l.Pod.Phase,
 		Created: l.Created, Ended: l.End, EndReason: l.Reason, Requests: amounts(l.Pod.Spec.Requests), Limits: amounts(l.Pod.Spec.Limits),
+	}
+	if readiness := health.OfPod(l.Object); readiness != nil && l.End == 0 {
+		p.Ready = new(!readiness.Lacks())
 	}
 	for _, label := range l.Labels {
 		p.Labels[label[0]] = label[1]

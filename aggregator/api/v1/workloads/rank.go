@@ -67,6 +67,9 @@ func (s *Source) rank(ctx context.Context, q apiv1.TopRequest, deadline time.Tim
 		}
 		covered.Unwatched = nil
 	}
+	if s.endsNow(q.To) {
+		s.addReadiness(ctx, &q, ranking)
+	}
 	respond(ranking, &covered)
 	return nil
 }

@@ -41,7 +41,7 @@ type Source struct {
 	Throttling Throttling
 	// Nodes, if not nil, keeps recommendations within the sizes of nodes.
 	Nodes hardware.Source
-	// Objects, if not nil, supplies the autoscalers that a recommendation would affect.
+	// Objects, if not nil, supplies the current readiness and the autoscalers.
 	Objects Objects
 }
 

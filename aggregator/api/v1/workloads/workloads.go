@@ -73,6 +73,9 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err == nil {
 		err = s.noteAutoscalers(ctx, q.Namespace, result.Workloads)
 	}
+	if err == nil && s.endsNow(q.To) {
+		s.addHealth(ctx, q.Namespace, result.Workloads)
+	}
 	if err == nil && q.Namespace == "" && nodes.visible {
 		result.Sum.Allocatable = nodes.total
 		if end < time.Now().Add(-sameNodes).Unix() {

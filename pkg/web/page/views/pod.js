@@ -145,16 +145,17 @@ export class PodView {
   // summary returns sentences on the pod's state at the end of the period.
   // sampled is the time of its last sample.
   summary(sampled) {
-    const { page, containers: history, rows, state: { phase, created, ended, endReason, node } } = this;
+    const { page, containers: history, rows, state: { phase, ready, created, ended, endReason, node } } = this;
     const at = time => h('a', { href: page.linkAt(time, ...page.state.path) }, moment(time, true));
     const failed = ended && !['Completed', 'Deleted'].includes(endReason), waiting = ended ? [] : rows.filter(row => row.state === 'waiting' && row.reason);
     const kills = [...this.ends.values()].filter(end => end.reason === 'OOMKilled').sort((a, b) => a.finished - b.finished), kill = kills.at(-1);
     const errors = ended ? rows.filter(row => row.state === 'terminated' && !['Completed', 'OOMKilled'].includes(row.reason)) : [];
     const limit = kill && rows.find(row => row.name === kill.container)?.limits?.memory;
     const quiet = sampled < (ended ?? history.last) - Math.max(silence * resolution, history.step) && history.coverage.complete;
+    const isUnready = phase === 'Running' && (ready === false || waiting.length > 0);
     return [
       ended ? [h('b', { class: failed ? 'warm' : null }, 'Ended'), ' at ', at(ended), Object.hasOwn(endings, endReason) ? `: ${endings[endReason]} (${endReason}).` : endReason ? `: ${endReason}.` : '.']
-        : phase && [h('b', { class: phase === 'Running' && !waiting.length ? null : 'warm' }, phase === 'Running' && waiting.length ? 'Not ready' : phase), page.state.time.end ? ' at the end of this period' : '', node ? '.' : ', not scheduled to a node.'],
+        : phase && [h('b', { class: phase === 'Running' && !isUnready ? null : 'warm' }, isUnready ? 'Not ready' : phase), ready && !isUnready ? ' and ready' : '', page.state.time.end ? ' at the end of this period' : '', node ? '.' : ', not scheduled to a node.'],
       ...waiting.map(({ name, reason }) => `Container ${name} is waiting: ${reason}.`),
       ...errors.map(({ name, reason }) => `Container ${name} ended${reason ? ` with ${reason}` : ''}.`),
       kill && [h('span', { class: 'warm' }, `${count(kills.length, 'OOM kill')} in this period`), kills.length > 1 ? ', the last at ' : ', at ', at(kill.finished),

@@ -5,6 +5,7 @@ import { Breakdown } from '../breakdown.js';
 import { ofPods } from '../collected.js';
 import { h, replace } from '../dom.js';
 import { unbroken } from '../figures.js';
+import { healthOf } from '../health.js';
 import { Problems } from '../problems.js';
 import { objectOf } from '../promql.js';
 import { adviceLink, adviceRange } from '../retention.js';
@@ -92,6 +93,7 @@ export class WorkloadView {
     this.showRollout();
     replace(this.verdict, this.rollout, size,
       podsEnded ? `, and ${count(podsEnded, 'other has', 'others have')} ended. ` : '. ',
+      healthOf(workload),
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => container.overProvisioned) ? 'It is over-provisioned: it requests far more than it uses. ' : '',

@@ -2,6 +2,7 @@
 // Workloads: the requests and usage of their containers, and the sums of each namespace.
 import { download, now, period } from '../api.js';
 import { h, replace } from '../dom.js';
+import { lacksPods, readyText } from '../health.js';
 import { highest, Retry } from '../history.js';
 import { adviceLink, adviceRange } from '../retention.js';
 import { here, write } from '../state.js';
@@ -209,6 +210,7 @@ export class WorkloadsView {
     const pods = ({ workload }) => [
       workload.podsMissing ? h('small', { class: 'bad' }, `${workload.podsMissing} missing `) : '',
       workload.pods.toLocaleString('en'),
+      lacksPods(workload.readiness) ? h('small', { class: 'below warm' }, readyText(workload.readiness)) : '',
     ];
     return [
       {

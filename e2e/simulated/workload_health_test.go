@@ -1,0 +1,120 @@
+package simulated
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	apps "k8s.io/api/apps/v1"
+	autoscaling "k8s.io/api/autoscaling/v2"
+	core "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+)
+
+// oldInShop returns the metadata of an object that was created an hour before the simulated clock began.
+func (c *churn) oldInShop(name string) metav1.ObjectMeta {
+	meta := ownedBy(name, "", "")
+	meta.OwnerReferences = nil
+	meta.CreationTimestamp = metav1.Unix(c.epoch-3600, 0)
+	return meta
+}
+
+// setWorkloadReady reports the readiness of a Deployment and of its only pod, which has the same name.
+func (c *churn) setWorkloadReady(name string, ready bool) {
+	d := &apps.Deployment{ObjectMeta: c.oldInShop(name), Spec: apps.DeploymentSpec{Replicas: new(int32(1))}}
+	d.Status = apps.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1}
+	condition := core.PodCondition{Type: core.PodReady, Status: core.ConditionFalse, LastTransitionTime: metav1.Now()}
+	if ready {
+		d.Status.ReadyReplicas = 1
+		d.Status.AvailableReplicas = 1
+		condition.Status = core.ConditionTrue
+	}
+	c.create(d)
+	c.edit("shop/"+name, func(p *core.Pod) { p.Status.Conditions = []core.PodCondition{condition} })
+}
+
+// failToScale adds an autoscaler that lacks the metric of a Deployment, with its event.
+func (c *churn) failToScale(name string) {
+	const reason = "FailedGetPodsMetric"
+	a := &autoscaling.HorizontalPodAutoscaler{ObjectMeta: c.oldInShop(name + "-by-queue")}
+	a.Spec.ScaleTargetRef = autoscaling.CrossVersionObjectReference{Kind: "Deployment", Name: name}
+	a.Spec.MaxReplicas = 4
+	a.Status.CurrentReplicas = 1
+	a.Status.Conditions = []autoscaling.HorizontalPodAutoscalerCondition{{Type: autoscaling.ScalingActive, Status: core.ConditionFalse, Reason: reason}}
+	c.create(a)
+	c.wait(time.Second)
+	c.create(&core.Event{
+		ObjectMeta: c.oldInShop(name + "-event"), Type: core.EventTypeWarning, Reason: reason, Message: "no such metric", LastTimestamp: metav1.Now(),
+		InvolvedObject: core.ObjectReference{Kind: "HorizontalPodAutoscaler", Namespace: "shop", Name: a.Name},
+	})
+}
+
+// wantProblemsInShop checks the problems of the namespace, as "TYPE NAME EFFECTS ALERTS MESSAGE".
+func (c *churn) wantProblemsInShop(want ...string) {
+	c.t.Helper()
+	var list problems.List
+	if err := json.Unmarshal(c.all[0].respond("/api/v1/problem/shop").Body.Bytes(), &list); err != nil {
+		c.t.Fatal(err)
+	}
+	var got []string
+	for _, p := range list.Problems {
+		got = append(got, fmt.Sprintf("%s %s %v %v %s", p.Type, p.Name, p.Effects, p.Alerts, p.Message))
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("at %d s, got the problems %q, want %q", c.second(), got, want)
+	}
+}
+
+func TestEachIncidentOfAWorkloadIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(c *churn) {
+		// The API server has a kind from its first object on.
+		c.create(&apps.StatefulSet{ObjectMeta: c.oldInShop("other")})
+		c.create(&apps.DaemonSet{ObjectMeta: c.oldInShop("other")})
+		c.create(&autoscaling.HorizontalPodAutoscaler{ObjectMeta: c.oldInShop("other")})
+		c.create(&core.Event{ObjectMeta: c.oldInShop("other")})
+		for _, name := range []string{"crashing", "unready", "worker"} {
+			c.launch("node-1", ownedBy(name, "Deployment", name), "4Gi")
+			c.setWorkloadReady(name, true)
+		}
+		c.advance(700)
+		c.wantFiring()
+		c.wantProblemsInShop()
+
+		c.setWorkloadReady("crashing", false)
+		c.setWorkloadReady("unready", false)
+		c.failToScale("unready")
+		c.failToScale("worker")
+		c.advance(760)
+		c.editStatus("crashing", func(s *core.ContainerStatus) {
+			s.RestartCount = 3
+			s.State = waitingFor("CrashLoopBackOff")
+			s.LastTerminationState = exited("Error", 3)
+		})
+		c.advance(1200)
+		c.wantFiring(
+			"700: Container app of pod shop/crashing has been restarted 3 times. It keeps exiting with code 3. No pod of Deployment crashing is ready.",
+			"700: No pod of Deployment shop/unready is ready.",
+			"720: HorizontalPodAutoscaler worker-by-queue of Deployment shop/worker fails. It cannot get its metric (FailedGetPodsMetric).",
+		)
+		c.wantProblemsInShop(
+			"crash_loop crashing [no_ready_pod] [ContainerCrashLooping] ",
+			"no_ready_pod unready [autoscaler_failing] [WorkloadDown] ",
+			"autoscaler_failing worker [] [AutoscalerFailing] no such metric",
+		)
+		const none = `"readiness":{"ready":0,"desired":1}`
+		c.wantResponse(http.StatusOK, `"ready":false`, "/api/v1/pod/shop/unready")
+		c.wantResponse(http.StatusOK, `"ready":true`, "/api/v1/pod/shop/worker")
+		c.wantResponse(http.StatusOK, none, "/api/v1/top/pods", "q", "unready")
+		c.wantResponse(http.StatusOK, none, "/api/v1/top/workloads", "q", "unready")
+		c.wantResponse(http.StatusOK, none, "/api/v1/workload/shop/Deployment/unready")
+		c.wantResponse(http.StatusOK, `"trouble":"cannot get its metric (FailedGetPodsMetric)"`, "/api/v1/workload/shop/Deployment/worker")
+		c.wantResponse(http.StatusOK, "worker-by-queue", "/api/v1/event/shop", "workload", "Deployment/worker")
+		c.wantAbsent("/api/v1/workload/shop?end="+c.at(900), "readiness")
+	})
+}

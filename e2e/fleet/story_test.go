@@ -105,6 +105,10 @@ func checkStory(r *running) {
 	})
 	var firing []string
 	for _, a := range list.Data.Alerts {
+		// The crash loop withholds this alert, which is absent while the pod is briefly ready.
+		if a.State == "pending" && a.Labels.Get("alertname") == "WorkloadDown" {
+			continue
+		}
 		firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
 	}
 	if want := []string{

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -60,6 +61,8 @@ type Env struct {
 	Recorder   Recorder
 	Companions []Companion
 	Causes     []Causes
+	// Silenced reports whether a silence covers an alert, which then withholds no other. It may be nil.
+	Silenced func(alert, annotations labels.Labels) bool
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// APIServerDown reports whether the API server is down. It may be nil.

@@ -2535,10 +2535,16 @@ components:
                     description: The share of the requests that failed through a fault
                       of the server.
                     type: number
+                  errorsSource:
+                    description: Where the errors were counted.
+                    type: string
                   from:
                     description: The start of the time that the figures cover.
                     format: int64
                     type: integer
+                  latencySource:
+                    description: Where the durations were measured.
+                    type: string
                   mean:
                     description: The mean duration, in seconds.
                     type: number
@@ -2555,6 +2561,10 @@ components:
                   perSecond:
                     description: The rate of requests.
                     type: number
+                  source:
+                    description: Where the requests were counted. It is `application`,
+                      or the name of a proxy.
+                    type: string
                   to:
                     description: The end of that time.
                     format: int64
@@ -2594,10 +2604,16 @@ components:
               description: The share of the requests that failed through a fault of
                 the server.
               type: number
+            errorsSource:
+              description: Where the errors were counted.
+              type: string
             from:
               description: The start of the time that the figures cover.
               format: int64
               type: integer
+            latencySource:
+              description: Where the durations were measured.
+              type: string
             mean:
               description: The mean duration, in seconds.
               type: number
@@ -2614,6 +2630,10 @@ components:
             perSecond:
               description: The rate of requests.
               type: number
+            source:
+              description: Where the requests were counted. It is `application`, or
+                the name of a proxy.
+              type: string
             to:
               description: The end of that time.
               format: int64
@@ -2642,11 +2662,19 @@ components:
                 description: One of `rate`, `errors` and `p95`, or `mean` if the durations
                   have no buckets.
                 type: string
+              floor:
+                description: The lowest bound of the histogram, in seconds. A quantile
+                  with this value may be any lower one.
+                type: number
               metric:
                 description: The metric that the query reads.
                 type: string
               query:
                 description: The query in PromQL.
+                type: string
+              source:
+                description: Where the figure is measured. It is `application`, or
+                  the name of a proxy.
                 type: string
               window:
                 description: The window of the query's rates, in seconds.

@@ -39,6 +39,7 @@ func (s *service) count(p *pod, by int32) {
 	if counts != nil && slices.Max(counts) <= 0 {
 		delete(s.members, w)
 		w.services = without(w.services, s)
+		s.noteRerouting()
 	}
 }
 

@@ -24,6 +24,8 @@ type workload struct {
 	pods      []*pod
 	// unfinished counts the pods that have not finished.
 	unfinished int
+	// activeSince is the creation time of the first pod since it last had none, in Unix seconds.
+	activeSince int64
 	// last is set while the workload is idle. Services then select it in place of the pods that the workload lacks.
 	last      *pod
 	idleSince time.Time
@@ -51,6 +53,9 @@ func (ns *namespace) addPod(p *pod) {
 	w.pods = append(w.pods, p)
 	if hasFinished(p.object) {
 		return
+	}
+	if w.unfinished == 0 || p.object.Created < w.activeSince {
+		w.activeSince = p.object.Created
 	}
 	w.unfinished++
 	if w.isIdle() {
@@ -82,6 +87,9 @@ func (ns *namespace) beginIdle(w *workload, last *pod) {
 	w.last = last
 	w.idleSince = time.Now()
 	ns.idle = append(ns.idle, w)
+	for _, s := range w.services {
+		s.noteRerouting()
+	}
 	if len(ns.idle) > maxIdle {
 		ns.endIdle(ns.idle[0])
 	}

@@ -63,6 +63,7 @@ func (x *Index) SetRoute(r Route) {
 	claims := r.claims()
 	key := routeKey{r.Resource, r.Name}
 	x.update(r.Namespace, func(ns *namespace) {
+		ns.noteNewClaims(ns.routes[key], claims)
 		x.removeRoute(ns, key)
 		if len(claims) > 0 && ns.claimCount+len(claims) <= maxClaims {
 			ns.routes[key] = claims

@@ -41,6 +41,8 @@ type service struct {
 	members map[*workload][]int32
 	// lacksMembers is set once a limit has kept a workload from becoming a member.
 	lacksMembers bool
+	// rerouted is when it last lost a member or was edited, in Unix seconds, or 0.
+	rerouted int64
 }
 
 // SetService adds or replaces a Service.
@@ -54,6 +56,9 @@ func (x *Index) SetService(s Service) {
 		}
 		ns.removeService(s.Name)
 		added := ns.addService(s)
+		if old != nil {
+			added.noteRerouting()
+		}
 		if !added.selectsPods() {
 			return
 		}

@@ -24,12 +24,13 @@ const (
 const anyEntryPoint, anyHash = "<entrypoint>", "<hash>"
 
 // The patterns of the placeholders. An entry point has at most three words, so that another route's name cannot hide in it.
+// They have no brackets, because a query may have only a few hundred.
 const (
-	entryPointPattern = `[a-zA-Z0-9]+(?:-[a-zA-Z0-9]+){0,2}`
-	hashPattern       = `[0-9a-f]{20}`
+	entryPointPattern = `\w+-?\w*-?\w*`
+	hashPattern       = `\w+`
 )
 
-var gatewayBackend = regexp.MustCompile(`^(httproute-.+-ep-)` + entryPointPattern + `(-[0-9]+-)` + hashPattern + `(-svc-.+` + ofGateway + `)$`)
+var gatewayBackend = regexp.MustCompile(`^(httproute-.+-ep-)` + entryPointPattern + `(-[0-9]+-)[0-9a-f]{20}(-svc-.+` + ofGateway + `)$`)
 
 // withPlaceholders returns the name of a value of Traefik's label.
 func withPlaceholders(value string) string {

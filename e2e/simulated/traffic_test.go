@@ -107,6 +107,7 @@ func TestErrorsAtProxyAreOneProblem(t *testing.T) {
 			t.Parallel()
 			withScraping(t, func(c *churn) {
 				c.release(1, "bbbbbbbb", requests, nil, "node-1")
+				c.wait(10 * time.Minute) // Errors at a proxy do not count while a workload starts.
 				c.deploy("node-2", trustedNamespace, "ingress").serves(proxied(4 * time.Minute))
 				c.wait(5 * time.Minute)
 				c.wantAbsent(problem, "failing_requests")

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 )
 
 func nginx() library {
@@ -126,6 +127,11 @@ func TestEachFigureHasOneSource(t *testing.T) {
 			m.atNginx(502, 0, hour-600, 10)
 		}, usual, "application application application", "0.55"},
 		"mostly internal requests": {func(m *memory) { m.atNginx(200, 0, hour, 1) }, usual, "application application application", "0.1"},
+		"a stray error at a quiet proxy": {func(m *memory) {
+			m.drop(`code="500"`)
+			m.add(`http_requests_total{code="200", `+ofWeb+"}", 0, hour, steady(991))
+			m.atNginx(502, hour-60, hour, 0.1)
+		}, "rate 1e+03, errors 0, mean 0.05, p95 0.3", "application application application", "0"},
 		"no durations in the pods": {func(m *memory) {
 			m.drop("duration")
 			m.serve(ofIngress, nginx())
@@ -146,6 +152,22 @@ func TestEachFigureHasOneSource(t *testing.T) {
 				t.Errorf("the chart of errors has %q, want %q", got, test.errors)
 			}
 		})
+	}
+}
+
+func TestRequestsThatReachNoPod(t *testing.T) {
+	t.Parallel()
+	const backend = `{protocol="http", service="shop-web-80@kubernetes", ` + ofIngress
+	m := &memory{t: t, objects: behind(serving.ByTraefik, "shop-web-80@kubernetes")}
+	m.add(traefikServices+backend+`, code="200"}`, 0, hour, during(0, hour/2, 10))
+	down := deployment("web")
+	down.Readiness = &health.Readiness{Desired: 2}
+	m.wantNote(m.result(hour, down).Workloads[0], "addRoutersLabels")
+
+	m.add(traefikRouters+backend+`, code="503"}`, 0, hour, during(hour/2, hour, 10))
+	w := m.result(hour, down).Workloads[0]
+	if got := figuresOf(w.Traffic); !strings.HasPrefix(got, "rate 10, errors 1,") || strings.Contains(fmt.Sprint(w.TrafficNotes), "No pod") {
+		t.Errorf("got %s, and the notes %q", got, w.TrafficNotes)
 	}
 }
 

@@ -80,8 +80,8 @@ func (c *Checks) Cause(l labels.Labels) alert.Cause {
 			return alert.Cause{Undecided: true}
 		}
 		isLacking := func(lack problems.RequestLack) bool { return lack.Namespace == "" || lack.Namespace == w.Namespace }
-		_, wasExamined := report.examined[w.Namespace]
-		return alert.Cause{Text: report.failing[w].Detail, Undecided: !wasExamined && slices.ContainsFunc(report.lacks, isLacking)}
+		_, isDecided := report.decided[w.Namespace]
+		return alert.Cause{Text: report.failing[w].Detail, Undecided: !isDecided && slices.ContainsFunc(report.lacks, isLacking)}
 	case problems.RolloutRegressedAlert:
 		report := c.Rollouts.report.Load()
 		if report == nil {

@@ -8,6 +8,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
+// notableShare is the share of a workload's requests from which a difference in their errors matters.
+const notableShare = 0.001
+
 // A choice has the reading from which each figure of a workload is taken. Readings may count the same requests, so their counts
 // are never added up.
 type choice struct {
@@ -28,7 +31,8 @@ func choose(readings []reading) choice {
 		// A lesser metric of the pods, as of a port for administrators, describes other requests.
 		isAlike := r.isBusy(busiest) || r.feed.isOfCallers()
 		hasOnlyStatus := isAlike && r.hasStatus && !c.errors.hasStatus
-		if hasOnlyStatus || r.failsMoreThan(c.errors) {
+		isNotable := r.failuresPerSecond() >= notableShare*busiest || (r.failed >= minFailures && r.errorRatio() >= defaultThreshold)
+		if hasOnlyStatus || (isNotable && r.failsMoreThan(c.errors)) {
 			c.errors = r
 		}
 		if isAlike && r.latencyDetail() > c.latency.latencyDetail() {
@@ -57,9 +61,9 @@ func (r reading) merit(busiest float64) (points int) {
 // failsMoreThan reports whether a reading has errors that another has missed. Two readings of the same errors differ a little,
 // because they are scraped at different times.
 func (r reading) failsMoreThan(other reading) bool {
-	const minFactor, minMissed, minShare = 1.2, 3, 0.001
+	const minFactor, minMissed = 1.2, 3
 	seen := other.failuresPerSecond() * float64(lengthOf(r.during))
-	return r.failed >= max(minFactor*seen, seen+minMissed, seen+minShare*r.requests)
+	return r.failed >= max(minFactor*seen, seen+minMissed, seen+notableShare*r.requests)
 }
 
 // latencyDetail is 2 for a reading with a quantile, 1 for a reading with only a mean, and otherwise 0.

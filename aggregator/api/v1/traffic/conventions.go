@@ -19,7 +19,7 @@ var (
 
 // The usual endpoints of probes and scrapes, whose requests are left out even if the pod does not declare them.
 const (
-	httpProbes = `(/api|/-)?/(healthz?|healthy|health[-_]?check|livez|readyz?|metrics|health/.*)`
+	httpProbes = `/(healthz?|healthcheck|livez|readyz?|metrics|health/.*|api/health|-/healthy|-/ready)`
 	grpcProbes = `/?grpc.health.v1.Health(/.*)?`
 )
 

@@ -21,8 +21,6 @@ const (
 	// minExcess is the number of standard deviations by which they must exceed the threshold. A quiet workload with half as many
 	// errors then raises no problem by chance.
 	minExcess = 2
-	// minAge is the time for which a workload must have had a pod, in seconds. Proxies report errors while it is scaled to zero.
-	minAge = 150
 	// failingLength is the time in which requests must keep failing, in seconds, if scrapes are at most 30 s apart.
 	failingLength = 195
 )
@@ -53,18 +51,19 @@ func (r *reader) threshold(w *apiv1.Workload) float64 {
 }
 
 // failureOf returns the failure that any reading of a workload shows at some time, or nil. A workload that wasFailing needs less
-// evidence, so that its problem does not come and go. isKnown is false if nothing has counted its recent requests.
+// evidence, so that its problem does not come and go. isKnown is false if its recent requests have too few samples.
 func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []reading, end int64, wasFailing bool) (_ *failure, isKnown bool) {
-	oldestPod := r.describeObjects(w).OldestPod
-	isEstablished := oldestPod > 0 && (wasFailing || end-oldestPod >= minAge)
 	threshold := r.threshold(w)
-	// The errors that a proxy's own pods count are those of its backends.
-	readings = slices.DeleteFunc(slices.Clone(readings), func(one reading) bool { return len(one.feed.backends) > 0 && one.feed.isOfPods() })
-	if !isEstablished || threshold >= 1 {
+	if threshold >= 1 {
+		return nil, true
+	}
+	if r.describeObjects(w).OldestPod == 0 { // It is scaled to zero, or is reported as down.
 		return nil, r.Objects.Unknown() == ""
 	}
+	// The errors that a proxy's own pods count are those of its backends.
+	readings = slices.DeleteFunc(slices.Clone(readings), func(one reading) bool { return len(one.feed.backends) > 0 && one.feed.isOfPods() })
 	if len(readings) == 0 {
-		return nil, false
+		return nil, !wasFailing
 	}
 	isKnown = true
 	chosen := choose(readings).errors
@@ -72,22 +71,31 @@ func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []re
 	for _, one := range append([]reading{chosen}, others...) {
 		// The errors may have begun within the reading, and requests often fall when they fail.
 		mayFail := one.failed >= minFailures && one.errorRatio() >= threshold/4
-		if !mayFail && (!wasFailing || one.failed == 0) {
+		mayContinue := wasFailing && one.failed > 0
+		if !mayFail && !mayContinue {
 			continue
 		}
 		windows, p := r.recentWindows(ctx, one.feed, w, end)
-		isKnown = isKnown && len(windows) > 0
-		if !isFailing(windows, threshold, wasFailing) {
+		if len(windows) == 0 {
+			isYoung := lengthOf(one.during) < currentLength
+			isKnown = isKnown && isYoung
 			continue
 		}
-		window := lengthOf(p) / int64(len(windows))
-		high := slices.DeleteFunc(windows, func(c *counts) bool { return !exceeds(c, threshold) })
-		if len(high) > 2 { // The errors may have begun within the first window.
-			high = high[1:]
+		isOfEarlierBackend := one.feed.isOfCallers() && !wasFailing && p.From < r.Objects.RoutedSince(w.Namespace, ownerOf(w))
+		if !isOfEarlierBackend && isFailing(windows, threshold, wasFailing) {
+			return newFailure(one.feed, p, windows, threshold), true
 		}
-		return &failure{feed: one.feed, during: p, began: p.From + window, counts: sumOf(high), seconds: window * int64(len(high))}, true
 	}
 	return nil, isKnown
+}
+
+func newFailure(f feed, p period.Period, windows []*counts, threshold float64) *failure {
+	window := lengthOf(p) / int64(len(windows))
+	high := slices.DeleteFunc(windows, func(c *counts) bool { return !exceeds(c, threshold) })
+	if len(high) > 2 { // The errors may have begun within the first window.
+		high = high[1:]
+	}
+	return &failure{feed: f, during: p, began: p.From + window, counts: sumOf(high), seconds: window * int64(len(high))}
 }
 
 // recentWindows returns the counts of the first partition that suits the interval of the scrapes, the oldest first, or nil.
@@ -99,8 +107,8 @@ func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, e
 		p := period.Period{From: end - part.seconds, To: end}
 		var windows []*counts
 		for _, t := range r.tallies(ctx, f, w, p, part.windows) {
-			if own := t.of(isOwn); len(own) > 0 {
-				windows = append(windows, sumOf(own))
+			if t.isMostlyCounted(isOwn) {
+				windows = append(windows, sumOf(t.of(isOwn)))
 			}
 		}
 		if len(windows) == part.windows {
@@ -113,9 +121,6 @@ func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, e
 // isFailing reports whether the errors exceed a threshold in every window, and by more than chance. A problem lasts until they
 // are below it in the last two windows.
 func isFailing(windows []*counts, threshold float64, wasFailing bool) bool {
-	if len(windows) == 0 {
-		return false
-	}
 	if wasFailing {
 		return slices.ContainsFunc(windows[len(windows)-2:], func(c *counts) bool { return exceeds(c, threshold) })
 	}

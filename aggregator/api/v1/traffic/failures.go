@@ -3,7 +3,6 @@ package traffic
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -25,12 +23,10 @@ const (
 	checkEvery, checkTimeout = time.Minute, 45 * time.Second
 	// roundGrace is how long the next round of the rules may be late, before the search runs on its own.
 	roundGrace = 20 * time.Second
-	// maxSuspects limits the workloads of one namespace that are examined. It also limits a tenant's alerts.
-	maxSuspects = 50
 	// parallelChecks limits the namespaces or rollouts that are examined at a time.
 	parallelChecks = 4
-	// rolloutReach is how long before the first errors a rollout is worth naming, in seconds.
-	rolloutReach = 30 * 60
+	// keepDecided is how long a namespace counts as decided after its examination. It outlasts the alert's keep_firing_for.
+	keepDecided = 15 * time.Minute
 )
 
 // A Config holds the collaborators of the periodic checks. They must have the rights to all namespaces.
@@ -64,10 +60,10 @@ type Failures struct {
 // A failureReport is the result of one check. It is immutable.
 type failureReport struct {
 	failing map[state.Ref]problems.Failure
-	// examined has the time at which each namespace with suspects was last examined.
-	examined     map[string]time.Time
-	missingNodes map[string]bool
-	lacks        []problems.RequestLack
+	// tried has the time at which each namespace with suspects was last examined, and decided the last time that this succeeded.
+	tried, decided map[string]time.Time
+	missingNodes   map[string]bool
+	lacks          []problems.RequestLack
 }
 
 // Due implements alert.Companion.
@@ -139,9 +135,12 @@ func (s *Failures) check(ctx context.Context, found *search) *failureReport {
 		found.results = s.cfg.Batch(ctx, queries)
 	}
 	last := s.last()
-	next := &failureReport{failing: map[state.Ref]problems.Failure{}, examined: map[string]time.Time{}, missingNodes: found.missingNodes()}
+	next := &failureReport{failing: map[state.Ref]problems.Failure{}, tried: map[string]time.Time{}, decided: map[string]time.Time{}, missingNodes: found.missingNodes()}
+	maps.Copy(next.decided, last.decided)
+	maps.DeleteFunc(next.decided, func(_ string, at time.Time) bool { return time.Since(at) >= keepDecided })
 	r := &reader{Inputs: s.cfg.Inputs}
-	all := r.suspectsOf(ctx, found)
+	all, unattributed := r.suspectsOf(ctx, found)
+	next.lacks = unattributed
 	if cmp.Or(found.err(), r.err) != nil { // The error may name a tenant's metric.
 		next.lacks = append(next.lacks, failureLack("", "a query for the failed requests has failed"))
 	}
@@ -153,21 +152,21 @@ func (s *Failures) check(ctx context.Context, found *search) *failureReport {
 	}
 
 	byNamespace := s.byNamespace(all, last)
-	namespaces := slices.SortedFunc(maps.Keys(byNamespace), func(a, b string) int { return last.examined[a].Compare(last.examined[b]) })
+	namespaces := slices.SortedFunc(maps.Keys(byNamespace), func(a, b string) int { return last.tried[a].Compare(last.tried[b]) })
 	results := make([]examination, len(namespaces))
 	var workers errgroup.Group
 	workers.SetLimit(parallelChecks)
 	for i, namespace := range namespaces {
 		workers.Go(func() error {
 			return obs.Guard(s.cfg.Log, func() error {
-				results[i] = s.examine(ctx, byNamespace[namespace], last)
+				results[i] = s.examiner(last).examine(ctx, byNamespace[namespace])
 				return nil
 			})
 		})
 	}
-	_ = workers.Wait() // The result of an examination that has panicked is not done.
+	_ = workers.Wait() // An examination that has panicked has judged nothing.
 	for i, namespace := range namespaces {
-		next.add(namespace, results[i], last)
+		next.add(byNamespace[namespace], results[i], last)
 	}
 	return next
 }
@@ -190,80 +189,30 @@ func (s *Failures) byNamespace(all suspects, last *failureReport) map[string][]s
 	return byNamespace
 }
 
-// An examination is the result for the suspects of one namespace.
-type examination struct {
-	failing map[state.Ref]problems.Failure
-	isDone  bool
-	// lacks is a clause, if some suspects could not be judged.
-	lacks string
+func (s *Failures) examiner(last *failureReport) examiner {
+	return examiner{inputs: s.cfg.Inputs, failing: last.failing, isFirstCheck: s.report.Load() == nil, lastRollout: s.rollouts.lastOf}
 }
 
-// add adds the result for a namespace. Without one, its earlier failures remain.
-func (next *failureReport) add(namespace string, e examination, last *failureReport) {
-	if e.isDone {
-		next.examined[namespace] = time.Now()
-		maps.Copy(next.failing, e.failing)
-	} else {
-		e.lacks = "the requests could not be read in time"
-		next.examined[namespace] = last.examined[namespace]
-		for ref, old := range last.failing {
-			if ref.Namespace == namespace {
-				next.failing[ref] = old
-			}
-		}
-	}
-	if e.lacks != "" {
-		next.lacks = append(next.lacks, failureLack(namespace, e.lacks))
-	}
-}
-
-// examine judges some workloads of one namespace.
-func (s *Failures) examine(ctx context.Context, refs []state.Ref, last *failureReport) examination {
-	e := examination{failing: map[state.Ref]problems.Failure{}}
-	if len(refs) > maxSuspects {
-		refs = refs[:maxSuspects]
-		e.lacks = fmt.Sprintf("more than %d workloads of a namespace have errors", maxSuspects)
-	}
-	var all []*apiv1.Workload
+// add adds the result for the suspects of one namespace. The earlier failures of those that were not judged remain.
+func (next *failureReport) add(refs []state.Ref, e examination, last *failureReport) {
+	namespace := refs[0].Namespace
+	next.tried[namespace] = cmp.Or(e.began, last.tried[namespace])
+	isDecided := true
 	for _, ref := range refs {
-		all = append(all, &apiv1.Workload{Namespace: ref.Namespace, Kind: string(ref.Kind), Name: ref.Name})
-	}
-	end := time.Now().Unix()
-	r := &reader{Inputs: s.cfg.Inputs}
-	readings := r.detect(ctx, all, period.Period{From: end - currentLength, To: end})
-	for i, w := range all {
-		old, wasFailing := last.failing[refs[i]]
-		found, isKnown := r.failureOf(ctx, w, readings[w], end, wasFailing)
-		switch {
-		case found != nil:
-			e.failing[refs[i]] = s.describe(ctx, r, w, found, old, wasFailing)
-		case wasFailing && !isKnown && len(r.lacks) > 0:
-			e.failing[refs[i]] = old
-			e.lacks = "some recent requests are missing"
+		found, isJudged := e.judged[ref]
+		if old, wasFailing := last.failing[ref]; wasFailing && !isJudged {
+			found = &old
+		}
+		if found != nil {
+			next.failing[ref] = *found
+		}
+		if !isJudged {
+			isDecided = false
+			why := cmp.Or(e.lacks[ref], "the requests could not be read in time")
+			next.lacks = append(next.lacks, problems.RequestLack{Type: problems.FailingRequests, Namespace: namespace, Workload: ref.Name, Why: why})
 		}
 	}
-	e.isDone = r.err == nil
-	return e
-}
-
-// describe returns the problem of a failure. old is the workload's previous problem, if it wasFailing.
-func (s *Failures) describe(ctx context.Context, r *reader, w *apiv1.Workload, found *failure, old problems.Failure, wasFailing bool) problems.Failure {
-	p := problems.Failure{
-		Namespace: w.Namespace, Workload: ownerOf(w), Since: old.Since,
-		PerSecond: found.failed / float64(found.seconds), Detail: r.describeFailure(ctx, w, found),
+	if isDecided {
+		next.decided[namespace] = time.Now()
 	}
-	isFirstCheck := s.report.Load() == nil // The errors may then be of any age.
-	if !wasFailing && !isFirstCheck {
-		p.Since = found.began
-	}
-	rolledOut := s.rollouts.lastOf(refOf(w.Namespace, p.Workload))
-	if rolledOut > 0 && cmp.Or(p.Since, found.began)-rolledOut <= rolloutReach {
-		minutes := max(1, int(found.during.To-rolledOut)/60)
-		p.Detail += " It was rolled out " + obs.Count(minutes, "minute") + " ago."
-	}
-	return p
-}
-
-func refOf(namespace string, owner state.Owner) state.Ref {
-	return state.Ref{Kind: owner.Kind, Namespace: namespace, Name: owner.Name}
 }

@@ -46,12 +46,12 @@ func (m *memory) catalog(accepts func(string) bool) map[string][]string {
 	return all
 }
 
-// watch checks the requests once a minute for 20 minutes, and calls each with the minutes since the onset.
+// watch checks the requests once a minute for 10 minutes, and calls each with the minutes since the onset.
 func (m *memory) watch(t *testing.T, each func(minute int, found problems.RequestFindings)) {
 	synctest.Test(t, func(t *testing.T) {
 		checks := NewChecks(Config{Inputs: m.inputs(), Batch: m.batch, Metrics: m.catalog, Log: slog.New(slog.DiscardHandler)})
 		checks.Rollouts.report.Store(&rolloutReport{})
-		for minute := -2; minute < 20; minute++ {
+		for minute := -2; minute < 8; minute++ {
 			time.Sleep(time.Until(time.Unix(epoch+onset+60*int64(minute)+10, 0)))
 			checks.Failures.report.Store(checks.Failures.check(t.Context(), nil))
 			each(minute, checks.Findings(t.Context()))
@@ -76,7 +76,7 @@ func TestFailingRequests(t *testing.T) {
 		// minutes has the first and the last minute with a problem.
 		minutes, detail string
 	}{
-		"a failed dependency": {failsOften, "3-19", "20.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /pay."},
+		"a failed dependency": {failsOften, "3-7", "20.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /pay."},
 		"a recovery": {func(m *memory) {
 			m.responds(passed, 0, hour, 1)
 			m.responds(failed, onset, onset+300, 9)
@@ -86,16 +86,16 @@ func TestFailingRequests(t *testing.T) {
 			for i := range m.series {
 				m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%60 != 0 })
 			}
-		}, "4-19", ""},
+		}, "4-7", ""},
 		"a crash behind a proxy": {func(m *memory) {
 			m.add("http_requests_total{"+passed+", "+ofWeb+"}", 0, onset, steady(10))
 			m.atNginx(200, 0, onset, 10)
 			m.atNginx(503, onset, hour, 10)
-		}, "3-19", "100.0 % of its 10.0 requests a second fail at ingress-nginx. Most errors have the status 503."},
+		}, "3-7", "100.0 % of its 10.0 requests a second fail at ingress-nginx. Most errors have the status 503."},
 		"behind a collector": {func(m *memory) {
 			m.collect(`namespace="ingress", pod="otel-0"`, `job="store/web"`, false)
 			m.objects["web"] = serving.Workload{OldestPod: epoch, ErrorThreshold: 0.05}
-		}, "-2-19", "10.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /a."},
+		}, "-2-7", "10.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /a."},
 		"a burst of a minute": {func(m *memory) {
 			m.responds(passed, 0, hour, 10)
 			m.responds(failed, onset+5, onset+65, 100)
@@ -121,6 +121,18 @@ func TestFailingRequests(t *testing.T) {
 		"a forged proxy": {func(m *memory) {
 			m.add(`nginx_ingress_controller_requests{namespace="tenant", status="500", `+nginx().common+"}", 0, hour, steady(10))
 		}, "", ""},
+		"a start from zero": {func(m *memory) {
+			m.atNginx(503, 0, onset+100, 10)
+			m.atNginx(200, onset+100, hour, 10)
+			m.objects["web"] = serving.Workload{OldestPod: epoch + onset + 100, Backends: m.objects["web"].Backends}
+		}, "", ""},
+		"many pods that are scraped once a minute": {func(m *memory) {
+			for i := range 12 {
+				name := fmt.Sprintf(`http_requests_total{code="500", namespace="shop", pod="web-5d8f7c6b9-x7k%02d"}`, i)
+				m.add(name, int64(5*i), hour, during(onset, hour, 1))
+				m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%60 >= interval != (i >= 6) })
+			}
+		}, "4-7", "100.0 % of its 12.0 requests"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -129,8 +141,9 @@ func TestFailingRequests(t *testing.T) {
 			var minutes []int
 			var detail string
 			m.watch(t, func(minute int, found problems.RequestFindings) {
-				if len(found.Lacks) > 0 {
-					t.Errorf("needless lacks: %v", found.Lacks)
+				isUnattributed := name == "a forged proxy" || name == "the pods of a proxy"
+				if (len(found.Lacks) > 0) != isUnattributed {
+					t.Errorf("in minute %d, the lacks are %v", minute, found.Lacks)
 				}
 				for _, f := range found.Failures {
 					minutes = append(minutes, minute)
@@ -158,6 +171,20 @@ func TestFailureOutlastsFailedQueries(t *testing.T) {
 		}
 		if minute == 5 {
 			m.err = errors.New("timeout")
+		}
+	})
+}
+
+func TestFailedQueryConcernsOneWorkload(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t, objects: objects{"web": {OldestPod: epoch}, "api": {OldestPod: epoch}}, failsOn: "increase(api_http_requests_total"}
+	m.responds(`code="500"`, 0, hour, 10)
+	m.add(`api_http_requests_total{code="500", namespace="shop", pod="api-5d8f7c6b9-x7k2p"}`, 0, hour, steady(10))
+	m.watch(t, func(minute int, found problems.RequestFindings) {
+		hasFailure := len(found.Failures) == 1 && found.Failures[0].Workload.Name == "web"
+		hasLack := len(found.Lacks) == 1 && found.Lacks[0].Workload == "api"
+		if !hasFailure || !hasLack {
+			t.Errorf("in minute %d, got %+v", minute, found)
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 // Objects describes how workloads receive requests. [serving.Index] implements it, and documents the methods.
 type Objects interface {
 	Workload(namespace string, owner state.Owner) serving.Workload
+	RoutedSince(namespace string, owner state.Owner) int64
 	OwnerOfPod(namespace, pod string) (state.Owner, bool)
 	OwnersOfBackend(naming serving.Naming, namespace, name string) []state.Ref
 	LowestThreshold() float64

@@ -3,9 +3,11 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -18,7 +20,10 @@ const (
 )
 
 func addNote(w *apiv1.Workload, format string, names ...any) {
-	w.TrafficNotes = append(w.TrafficNotes, strings.TrimSpace(fmt.Sprintf(format, names...)))
+	note := strings.TrimSpace(fmt.Sprintf(format, names...))
+	if !slices.Contains(w.TrafficNotes, note) {
+		w.TrafficNotes = append(w.TrafficNotes, note)
+	}
 }
 
 // whyNoTraffic returns a sentence for a workload without readings.
@@ -55,7 +60,7 @@ func (r *reader) relays(ctx context.Context, c convention, w *apiv1.Workload, p 
 func (r *reader) noteChoice(w *apiv1.Workload, c choice, readings []reading) {
 	first := readings[0]
 	switch {
-	case first.feed.isOfCallers() && len(readings) == 1:
+	case !slices.ContainsFunc(readings, func(one reading) bool { return !one.feed.isOfCallers() }):
 		addNote(w, "These figures were measured at %s, because the pods report none, or have only just begun.", first.feed.place())
 	case c.errors.feed.isOfCallers() && !first.feed.isOfCallers() && first.hasStatus:
 		addNote(w, "The errors were measured at %s, which has counted more than the pods, as when they crash or time out.", c.errors.feed.place())
@@ -77,11 +82,30 @@ func (r *reader) noteChoice(w *apiv1.Workload, c choice, readings []reading) {
 	}
 }
 
+// noteUnserved states that the figures of a workload without a ready pod may lack the requests that reach none.
+func (r *reader) noteUnserved(w *apiv1.Workload) {
+	isDown := w.Readiness.Lacks() && w.Readiness.Ready == 0
+	if !isDown {
+		return
+	}
+	isBehindTraefik := attributedPattern(r.describeObjects(w).Backends, serving.ByTraefik) != "" && r.mayReport(w.Namespace, traefikServices)
+	isAtCallers := w.Traffic != nil && w.Traffic.ErrorsSource != "" && w.Traffic.ErrorsSource != apiv1.Application
+	switch {
+	case isBehindTraefik && !r.mayReport(w.Namespace, traefikRouters):
+		addNote(w, "No pod is ready, and the figures lack the requests that fail for that reason. Traefik counts them only with the option addRoutersLabels.")
+	case w.Traffic != nil && !isAtCallers:
+		addNote(w, "No pod is ready, and the figures lack the requests that fail for that reason.")
+	}
+}
+
 // unused returns the counters of the readings that have requests, and supply no figure.
 func (c choice) unused(readings []reading) (names []string) {
-	used := []string{c.rate.feed.duration, c.errors.feed.duration, c.latency.feed.duration}
 	for _, other := range readings {
-		isUnused := other.requests > 0 && !slices.Contains(used, other.feed.duration)
+		isRepeated := func(used reading) bool {
+			hasSameCount := used.feed.proxy == other.feed.proxy && math.Abs(used.requests-other.requests) <= used.requests/100
+			return hasSameCount || used.feed.duration == other.feed.duration
+		}
+		isUnused := other.requests > 0 && !slices.ContainsFunc([]reading{c.rate, c.errors, c.latency}, isRepeated)
 		if isUnused && !slices.Contains(names, other.feed.requests()) {
 			names = append(names, other.feed.requests())
 		}

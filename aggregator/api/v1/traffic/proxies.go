@@ -5,6 +5,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+const traefikServices, traefikRouters = "traefik_service_requests_total", "traefik_router_requests_total"
+
 var (
 	// In Istio, the code 0 usually means that the client has left.
 	istioStatuses   = []status{{"response_code", httpCodes}, {"grpc_response_status", grpcNumbers}}
@@ -34,9 +36,15 @@ var proxies = []convention{
 		backends: []backend{{"namespace", "service"}, {"exported_namespace", "exported_service"}, {"exported_namespace", "service"}},
 	},
 	{ // traefik: pkg/middlewares/metrics. For gRPC, it reports an error whenever the status is in a trailer.
-		proxy: "Traefik", counter: "traefik_service_requests_total", duration: "traefik_service_request_duration_seconds",
+		proxy: "Traefik", counter: traefikServices, duration: "traefik_service_request_duration_seconds",
 		where:    model.Matchers{model.Equal("protocol", "http")},
 		statuses: []status{{"code", httpCodes}}, endpoints: []string{"exported_service", "service"},
+		naming: serving.ByTraefik, backends: serviceBackends,
+	},
+	{ // The same, with addRoutersLabels. Only routers count the requests to a Service without a ready pod.
+		proxy: "Traefik", counter: traefikRouters, duration: "traefik_router_request_duration_seconds",
+		where:    model.Matchers{model.Equal("protocol", "http")},
+		statuses: []status{{"code", httpCodes}}, endpoints: []string{"router"},
 		naming: serving.ByTraefik, backends: serviceBackends,
 	},
 	{ // Kong: kong/plugins/prometheus/exporter.lua.

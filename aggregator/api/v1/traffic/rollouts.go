@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -85,9 +84,11 @@ func (s *Rollouts) lastOf(workload state.Ref) int64 {
 // check judges the rollouts that are old enough. What the timeout leaves unexamined comes first in the next check.
 func (s *Rollouts) check(ctx context.Context) *rolloutReport {
 	next := s.list(ctx)
+	isInstrumented := s.instrumented()
 	var due []rollout
 	for _, workload := range slices.SortedFunc(maps.Keys(next.last), state.Ref.Compare) {
-		if one := (rollout{workload, next.last[workload]}); one.age() >= (warmUp+minJudged)*time.Second {
+		one := rollout{workload, next.last[workload]}
+		if one.age() >= (warmUp+minJudged)*time.Second && isInstrumented(workload.Namespace) && !s.isGone(workload) {
 			due = append(due, one)
 		}
 	}
@@ -107,9 +108,7 @@ func (s *Rollouts) check(ctx context.Context) *rolloutReport {
 	for i, one := range due {
 		w := one.workload
 		owner := state.Owner{Kind: w.Kind, Name: w.Name}
-		isGone := s.cfg.Objects.Unknown() == "" && s.cfg.Objects.Workload(w.Namespace, owner).OldestPod == 0
 		switch {
-		case isGone:
 		case found[i].verdict != "":
 			next.regressed[w] = problems.Regression{Namespace: w.Namespace, Workload: owner, At: one.at, Verdict: found[i].verdict}
 		case !found[i].isKnown:
@@ -119,27 +118,52 @@ func (s *Rollouts) check(ctx context.Context) *rolloutReport {
 	return next
 }
 
-// list returns a report with only the last rollout of each workload. If the query fails, these are the rollouts of the last report.
+// isGone reports whether a workload is known to have no pod.
+func (s *Rollouts) isGone(w state.Ref) bool {
+	return s.cfg.Objects.Unknown() == "" && s.cfg.Objects.Workload(w.Namespace, state.Owner{Kind: w.Kind, Name: w.Name}).OldestPod == 0
+}
+
+// list returns a report with only the last rollout of each workload. It keeps the rollouts of the previous report, in case the
+// list is incomplete.
 func (s *Rollouts) list(ctx context.Context) *rolloutReport {
 	next := &rolloutReport{last: map[state.Ref]int64{}, regressed: map[state.Ref]problems.Regression{}, undecided: map[state.Ref]bool{}}
 	now := time.Now()
 	during := period.Period{From: now.Add(-recentRollout).Unix(), To: now.Unix() + 1}
-	request := events.Request{Period: during, Types: []events.Type{events.Rollout}, Limit: events.MaxLimit}
-	// A rollout in unwatched time is listed at the end of that time, so the coverage does not matter.
-	list, _, err := s.cfg.Events.Select(ctx, apiv1.EventRequest{Request: request, Timeout: checkTimeout})
-	if err != nil {
-		next.lacks = "the rollouts could not be listed"
-		if report := s.report.Load(); report != nil {
-			next.last = report.last
+	if previous := s.report.Load(); previous != nil {
+		maps.Copy(next.last, previous.last)
+		maps.DeleteFunc(next.last, func(_ state.Ref, at int64) bool { return at < during.From })
+	}
+	for range maxFindings / events.MaxLimit {
+		request := events.Request{Period: during, Types: []events.Type{events.Rollout}, Limit: events.MaxLimit}
+		// A rollout in unwatched time is listed at the end of that time, so the coverage does not matter.
+		list, _, err := s.cfg.Events.Select(ctx, apiv1.EventRequest{Request: request, Timeout: checkTimeout})
+		if err != nil {
+			next.lacks = "the rollouts could not be listed"
+			return next
 		}
-		return next
+		for _, e := range list.Events {
+			workload := state.Ref{Kind: e.Kind, Namespace: e.Namespace, Name: e.Name}
+			next.last[workload] = max(next.last[workload], e.Time)
+		}
+		if list.Total <= len(list.Events) {
+			return next
+		}
+		during.To = list.Events[len(list.Events)-1].Time + 1 // The newest come first.
 	}
-	if list.Total > len(list.Events) {
-		next.lacks = fmt.Sprintf("only the last %d of %d rollouts were read", len(list.Events), list.Total)
-	}
-	for _, e := range list.Events {
-		workload := state.Ref{Kind: e.Kind, Namespace: e.Namespace, Name: e.Name}
-		next.last[workload] = max(next.last[workload], e.Time)
-	}
+	next.lacks = "the cluster has had too many rollouts, so the oldest were not read"
 	return next
+}
+
+// instrumented returns a function that reports, without a request, whether a namespace may have figures of requests.
+func (s *Rollouts) instrumented() func(namespace string) bool {
+	metrics := s.cfg.Metrics(isRequestMetric)
+	var reported []string
+	for _, c := range conventions {
+		if (c.mayBeRelayed || len(c.backends) > 0) && s.cfg.Store.MayHave("", c.requests()) {
+			reported = append(reported, c.requests())
+		}
+	}
+	return func(namespace string) bool {
+		return len(metrics[namespace]) > 0 || slices.ContainsFunc(reported, func(metric string) bool { return s.cfg.mayReport(namespace, metric) })
+	}
 }

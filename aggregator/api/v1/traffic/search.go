@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -143,9 +144,10 @@ func (s *search) err() error {
 // suspects has workloads, each with the highest share of failed requests among its pods and backends.
 type suspects map[state.Ref]float64
 
-// suspectsOf attributes the results of a search to workloads.
-func (r *reader) suspectsOf(ctx context.Context, s *search) suspects {
-	found := suspects{}
+// suspectsOf attributes the results of a search to workloads. lacks has the proxies with errors that belong to none.
+func (r *reader) suspectsOf(ctx context.Context, s *search) (found suspects, lacks []problems.RequestLack) {
+	found = suspects{}
+	unattributed := map[problems.RequestLack]bool{}
 	jobs := map[labels.Label]float64{}
 	for i, c := range s.conventions {
 		if s.results[i].Err != nil {
@@ -153,8 +155,17 @@ func (r *reader) suspectsOf(ctx context.Context, s *search) suspects {
 		}
 		vector, _ := s.results[i].Result.Value.(engine.Vector)
 		for _, sample := range vector {
-			for _, ref := range r.workloadsOf(c, sample.Metric) {
+			refs := r.workloadsOf(c, sample.Metric)
+			for _, ref := range refs {
 				found[ref] = max(found[ref], sample.F)
+			}
+			isIngress := len(c.backends) > 0 && !c.isOutbound
+			if isIngress && len(refs) == 0 && sample.F >= defaultThreshold {
+				lack := failureLack(sample.Metric.Get(model.NamespaceLabel), "some errors at "+c.proxy+" cannot be attributed to a workload")
+				if !unattributed[lack] {
+					lacks = append(lacks, lack)
+				}
+				unattributed[lack] = true
 			}
 			if c.mayBeRelayed && !sample.Metric.Has(senderPodLabel) {
 				job := senderJob(sample.Metric)
@@ -163,7 +174,7 @@ func (r *reader) suspectsOf(ctx context.Context, s *search) suspects {
 		}
 	}
 	r.addSenders(ctx, found, jobs, s.at.Unix())
-	return found
+	return found, lacks
 }
 
 // workloadsOf returns the workloads whose requests a series of the search may count.

@@ -43,6 +43,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	p := period.Period{From: min(q.From, end-currentLength), To: end}
 	if isSingle {
 		s.describe(ctx, r, &result.Workloads[0], p)
+		r.noteUnserved(&result.Workloads[0])
 	} else {
 		r.summarize(ctx, result.Workloads, lastOf(p, currentLength))
 	}

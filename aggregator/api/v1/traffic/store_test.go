@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -36,6 +38,8 @@ type memory struct {
 	// lacks and err are those of each query.
 	lacks []string
 	err   error
+	// failsOn, if set, is in the queries that fail.
+	failsOn string
 	// objects describes the Deployments in shop.
 	objects objects
 	shares  query.Shares
@@ -65,6 +69,9 @@ func (o objects) OwnersOfBackend(naming serving.Naming, _, value string) (all []
 	}
 	return all
 }
+
+// RoutedSince stands for pods that are ready at once.
+func (o objects) RoutedSince(_ string, owner state.Owner) int64 { return o[owner.Name].OldestPod }
 
 func (objects) LowestThreshold() float64        { return 0 }
 func (objects) Unknown() string                 { return "" }
@@ -101,6 +108,12 @@ func (m *memory) matching(ms model.Matchers) []engine.Series {
 
 func (m *memory) Range(ctx context.Context, text string, p period.Period, parts int) (engine.Matrix, []string, error) {
 	m.queries.Add(1)
+	if m.failsOn != "" && strings.Contains(text, m.failsOn) {
+		return nil, nil, errors.New("too many samples")
+	}
+	if _, err := expression.Parse(text); err != nil { // It has the limits on the text.
+		m.t.Fatalf("%s: %v", text, err)
+	}
 	querier := &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
 		return &seriesSet{all: m.matching(ms)}
 	}}

@@ -69,6 +69,24 @@ func (t tally) isCounted(key reporter) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(t[key])), func(e *entry) bool { return e.isCounted })
 }
 
+// isMostlyCounted reports whether at least half of some owners' entries with samples have enough of them for counts.
+func (t tally) isMostlyCounted(isSelected func(owner string) bool) bool {
+	var present, counted int
+	for key, entries := range t {
+		if !isSelected(key.owner) {
+			continue
+		}
+		for _, e := range entries {
+			if e.isCounted {
+				counted++
+			} else if e.isPresent {
+				present++
+			}
+		}
+	}
+	return counted > 0 && counted >= present
+}
+
 // An age classifies the series of a workload in the period of a tally.
 type age int
 

@@ -13,9 +13,10 @@ func TestRoutedSince(t *testing.T) {
 		x.DeletePod("shop", "web-1")
 		time.Sleep(time.Hour)
 		p := newPod("shop/web", "shop/web")
-		p.Object.Created = time.Now().Unix() - 100
+		p.Object.Created = time.Now().Unix()
 		p.Object.Pod.Conditions = conditions
 		x.SetPod(p)
+		time.Sleep(100 * time.Second)
 	}
 	for name, test := range map[string]struct {
 		change func(*Index)
@@ -44,7 +45,7 @@ func TestRoutedSince(t *testing.T) {
 		}, new(int64(0))},
 		"a start from zero": {func(x *Index) { startFromZero(x) }, new(int64(startPatience - 100))},
 		"a start that has ended": {func(x *Index) {
-			startFromZero(x, state.Condition{Type: "Ready", Status: "True", Since: time.Now().Add(time.Hour).Unix() - 10})
+			startFromZero(x, state.Condition{Type: "Ready", Status: "True", Since: time.Now().Add(time.Hour).Unix() + 90})
 		}, new(int64(-10))},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -132,7 +132,7 @@ func TestFailingRequests(t *testing.T) {
 				m.add(name, int64(5*i), hour, during(onset, hour, 1))
 				m.series[i].Floats = slices.DeleteFunc(m.series[i].Floats, func(p engine.FPoint) bool { return (p.T/1000-epoch)%60 >= interval != (i >= 6) })
 			}
-		}, "4-7", "100.0 % of its 12.0 requests"},
+		}, "3-7", "100.0 % of its 12.0 requests"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -112,7 +112,9 @@ func (r *reader) mostFailingIn(ctx context.Context, chosen reading, all []readin
 	}
 	most := throughout(chosen)
 	for _, caller := range callers {
-		if other := throughout(caller); other.failsMoreThan(most) {
+		other := throughout(caller)
+		isNotable := other.failed >= minFailures
+		if isNotable && other.failsMoreThan(most) {
 			most = other
 			chosen = caller
 		}

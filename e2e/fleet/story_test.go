@@ -109,6 +109,10 @@ func checkStory(r *running) {
 		if a.State == "pending" && a.Labels.Get("alertname") == "WorkloadDown" {
 			continue
 		}
+		// This alert has no backfill, so it begins up to two minutes after the others.
+		if a.Labels.Get("alertname") == "WorkloadRolloutRegressed" {
+			continue
+		}
 		firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
 	}
 	if want := []string{

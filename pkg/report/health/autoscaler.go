@@ -72,11 +72,17 @@ func FailureOf(o *state.Object) Trouble {
 		return Trouble{}
 	}
 	// Versions that release 9bb9f453 has recorded lack the reason ScalingDisabled.
-	isDisabled := r.Value(autoscalerPrefix+"status_current_replicas") == 0 && r.Value(autoscalerPrefix+"spec_min_replicas") > 0
-	if isDisabled {
+	isBelowMinimum := r.Value(autoscalerPrefix+"status_current_replicas") == 0 && r.Value(autoscalerPrefix+"spec_min_replicas") > 0
+	if isBelowMinimum || IsDisabled(o) {
 		return Trouble{}
 	}
 	return troubleOf(r, LacksMetric, "ScalingActive")
+}
+
+// IsDisabled reports whether an autoscaler is inactive only because its workload was scaled to zero by hand.
+func IsDisabled(o *state.Object) bool {
+	isAble := !hasCondition(o.Resource, "AbleToScale", "false")
+	return isAble && conditionOf(o.Resource.Conditions, "ScalingActive").Reason == "ScalingDisabled"
 }
 
 // limitOf returns the trouble of an autoscaler that its maximum limits, unless it is pinned to one size.

@@ -33,6 +33,22 @@ func TestOutages(t *testing.T) {
 		return v
 	}
 	type versions = []state.Version
+	rolling := func(maxSurge, maxUnavailable float64) []state.Sample {
+		const prefix = "kube_deployment_spec_strategy_rollingupdate_"
+		return []state.Sample{progressing, {Metric: prefix + "max_surge", Value: maxSurge}, {Metric: prefix + "max_unavailable", Value: maxUnavailable}}
+	}
+	// flapping returns 20 cycles that each begin with some seconds without a ready pod. The last cycle began some seconds ago.
+	flapping := func(down, cycle, last int64) versions {
+		all := versions{deployment(9000, 1, 1)}
+		for began := last + 19*cycle; began >= last; began -= cycle {
+			all = append(all, deployment(began, 0, 1))
+			if began > down {
+				all = append(all, deployment(began-down, 1, 1))
+			}
+		}
+		return all
+	}
+	undone := edited(state.KindDeployment)
 	for name, c := range map[string]struct {
 		kind     state.Kind
 		versions versions
@@ -54,7 +70,18 @@ func TestOutages(t *testing.T) {
 		"down after scaling":      {state.KindDeployment, versions{deployment(900, 1, 1), deployment(300, 0, 2, edited(state.KindDeployment), updated)}, true},
 		"a rollout as the repair": {state.KindDeployment, versions{deployment(900, 2, 2), deployment(300, 0, 2), deployment(10, 0, 2, progressing)}, true},
 		"a StatefulSet":           {state.KindStatefulSet, versions{set(900, 1, 1), set(300, 0, 1)}, true},
-		"its update":              {state.KindStatefulSet, versions{set(900, 1, 1), set(300, 0, 1, updating)}, false},
+		"its update":              {state.KindStatefulSet, versions{set(900, 1, 1), set(300, 0, 1, updating, edited(state.KindStatefulSet))}, false},
+		"an update is held back":  {state.KindStatefulSet, versions{set(9000, 1, 1, updating), set(300, 0, 1, updating)}, true},
+		"mostly down":             {state.KindDeployment, flapping(90, 120, 5), true},
+		"mostly down, in a break": {state.KindDeployment, flapping(90, 120, 119), true},
+		"mostly down, repaired":   {state.KindDeployment, flapping(90, 120, 151), false},
+		"then scaled to zero":     {state.KindDeployment, append(flapping(90, 120, 80), deployment(5, 0, 0)), false},
+		"mostly ready":            {state.KindDeployment, flapping(15, 60, 14), false},
+		"mostly ready, then down": {state.KindDeployment, append(flapping(15, 60, 150), deployment(120, 0, 1)), true},
+		"a rolling update":        {state.KindDeployment, versions{deployment(900, 10, 10), deployment(120, 0, 10, rolling(3, 2)...)}, true},
+		"all may be unavailable":  {state.KindDeployment, versions{deployment(900, 2, 2), deployment(300, 0, 2, rolling(1, 2)...)}, false},
+		"one pod without surge":   {state.KindDeployment, versions{deployment(900, 1, 1), deployment(300, 0, 1, rolling(0, 0)...)}, false},
+		"a rollback":              {state.KindDeployment, versions{deployment(900, 1, 1), deployment(200, 0, 1, undone), deployment(190, 0, 1, undone, updated)}, false},
 		"a DaemonSet":             {state.KindDaemonSet, versions{daemons(900, 1, 1), daemons(300, 0, 1)}, true},
 		"its rollout":             {state.KindDaemonSet, versions{daemons(900, 1, 1), daemons(300, 0, 1, edited(state.KindDaemonSet))}, false},
 		"a Job":                   {state.KindJob, versions{ago(900)}, false},
@@ -91,6 +118,8 @@ func TestAutoscalers(t *testing.T) {
 	working := func(seconds int64) state.Version { return autoscaler(seconds, 2, "", "") }
 	old := failing(5)
 	old.Object.Resource.Conditions[0].Since = now - 7200
+	disabled := autoscaler(9000, 0, "ScalingActive", "ScalingDisabled")
+	disabled.Object.Resource.Samples[0].Value = 0
 	var rare []state.Version
 	for seconds := int64(3000); seconds > 0; seconds -= 60 {
 		rare = append(rare, failing(seconds), working(seconds-15))
@@ -110,6 +139,7 @@ func TestAutoscalers(t *testing.T) {
 		"another reason":        {versions{failing(400), autoscaler(100, 2, "AbleToScale", "FailedGetScale")}, "cannot scale (FailedGetScale)"},
 		"no recorded reason":    {versions{autoscaler(400, 2, "ScalingActive", "")}, "cannot get its metric"},
 		"scaled to zero":        {versions{autoscaler(9000, 0, "ScalingActive", "ScalingDisabled")}, ""},
+		"its minimum is zero":   {versions{disabled}, ""},
 		"just scaled from zero": {versions{autoscaler(9000, 0, "ScalingActive", "ScalingDisabled"), failing(60)}, ""},
 		"at its maximum":        {versions{autoscaler(900, 4, "ScalingLimited", "TooManyReplicas")}, "needs more than its maximum of 4 pods (TooManyReplicas)"},
 		"a short peak":          {versions{autoscaler(899, 4, "ScalingLimited", "TooManyReplicas")}, ""},
@@ -124,6 +154,41 @@ func TestAutoscalers(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestOutagesOnNodes(t *testing.T) {
+	node := func(ready string, seconds int64) *state.Object {
+		return &state.Object{Node: &state.Node{Conditions: []state.Condition{{Type: "Ready", Status: ready, Since: now - seconds}}}}
+	}
+	all := map[string]*state.Object{"lost": node("Unknown", 300), "back": node("True", 20), "ready": node("True", 9000)}
+	nodes := func(name string) *state.Object { return all[name] }
+	pod := func(node string, age int64) *state.Object {
+		return &state.Object{Created: now - age, Pod: &state.Pod{Node: node}}
+	}
+	type pods = []*state.Object
+	for name, c := range map[string]struct {
+		kind    state.Kind
+		seconds int64
+		pods    pods
+		waits   bool
+	}{
+		"a DaemonSet on a lost node":   {state.KindDaemonSet, 900, pods{pod("lost", 9000)}, true},
+		"its node has just returned":   {state.KindDaemonSet, 300, pods{pod("back", 9000)}, true},
+		"it also fails on a good node": {state.KindDaemonSet, 300, pods{pod("lost", 9000), pod("ready", 9000)}, false},
+		"it has no pods":               {state.KindDaemonSet, 300, nil, false},
+		"a Deployment on a lost node":  {state.KindDeployment, 200, pods{pod("lost", 9000)}, true},
+		"its replacement starts":       {state.KindDeployment, 400, pods{pod("lost", 9000), pod("ready", 100)}, true},
+		"its replacement fails":        {state.KindDeployment, 600, pods{pod("lost", 9000), pod("ready", 300)}, false},
+		"an old pod fails too":         {state.KindDeployment, 200, pods{pod("lost", 9000), pod("ready", 9000)}, false},
+		"a StatefulSet is not moved":   {state.KindStatefulSet, 200, pods{pod("lost", 9000)}, false},
+	} {
+		names := metricsOf(c.kind)
+		down := ago(c.seconds, state.Sample{Metric: names.ready}, state.Sample{Metric: names.desired, Value: 1})
+		outage := LastOutage(&state.History{Ref: state.Ref{Kind: c.kind}, Versions: []state.Version{down}}, now)
+		if got := outage.AwaitsNodes(c.pods, nodes) || outage.Moving(c.pods, nodes); got != c.waits {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

@@ -17,23 +17,55 @@ const (
 type Outage struct {
 	Spell
 	history *state.History
+	now     int64
 }
 
 // LastOutage returns the most recent outage in the history of a workload, or nil.
 func LastOutage(h *state.History, now int64) *Outage {
-	spell, found := lastSpell(h, now, func(o *state.Object) bool {
-		r := OfWorkload(h.Kind, o)
-		return r.Lacks() && r.Ready == 0 && o.Deleting == 0
-	})
+	spell, found := lastSpell(h, now, func(o *state.Object) bool { return isDown(h.Kind, o) })
 	if !found {
 		return nil
 	}
-	return &Outage{spell, h}
+	return &Outage{spell, h, now}
 }
 
-// Overdue reports whether the outage is ongoing, and has lasted too long.
+// isDown reports whether a version of a workload lacks a ready pod. o may be nil.
+func isDown(kind state.Kind, o *state.Object) bool {
+	return needsPods(kind, o) && OfWorkload(kind, o).Ready == 0
+}
+
+func needsPods(kind state.Kind, o *state.Object) bool {
+	if o == nil || o.Deleting != 0 {
+		return false
+	}
+	r := OfWorkload(kind, o)
+	return r != nil && r.Desired > 0
+}
+
+// Overdue reports whether the outage continues, and has lasted too long. Brief faults that recur are not overdue.
 func (o *Outage) Overdue() bool {
-	return o.Ongoing && o.Seconds >= outagePatience && !o.Starting()
+	prevails := o.downtimeSince(o.now-2*outagePatience) >= outagePatience
+	return o.continues() && prevails && !o.Starting()
+}
+
+// continues reports whether the outage is ongoing, or is in a break and has resumed after an earlier break.
+func (o *Outage) continues() bool {
+	hasResumed := o.Seconds < o.Until-o.Since
+	mayResume := o.MayContinue(o.now) && needsPods(o.history.Kind, o.history.Last())
+	return o.Ongoing || (hasResumed && mayResume)
+}
+
+// downtimeSince returns the seconds of the outage after a time, without its breaks.
+func (o *Outage) downtimeSince(from int64) int64 {
+	from = max(from, o.Since)
+	seconds := o.Until - from
+	versions := o.history.Versions
+	for i := o.first; i < o.last; i++ {
+		if !isDown(o.history.Kind, versions[i].Object) {
+			seconds -= max(0, versions[i+1].At-max(versions[i].At, from))
+		}
+	}
+	return max(0, seconds)
 }
 
 // Starting reports whether the outage is a first start, a start from zero pods or a rollout, and may still end by itself.
@@ -74,13 +106,29 @@ func (o *Outage) isRollingOut(r *state.Resource) bool {
 		isProgressing := slices.ContainsFunc([]string{"NewReplicaSetCreated", "FoundNewReplicaSet", "ReplicaSetUpdated"}, func(reason string) bool {
 			return r.Value("kube_deployment_status_condition", "condition", "Progressing", "status", "true", "reason", reason) == 1
 		})
-		// With the strategy Recreate, the condition changes only after the old pods have ended.
-		return isProgressing || (r.Value("kube_deployment_status_replicas_updated") == 0 && o.wasEdited(r))
+		// With the strategy Recreate, the condition changes only after the old pods have ended, and not at all for a rollback.
+		endsOldPods := r.Value("kube_deployment_status_replicas_updated") == 0 && o.wasEdited(r)
+		return mayStopAllPods(r) && (isProgressing || endsOldPods)
 	case state.KindStatefulSet:
-		return r.Label("kube_statefulset_status_update_revision", "revision") != r.Label("kube_statefulset_status_current_revision", "revision")
+		hasUpdate := r.Label("kube_statefulset_status_update_revision", "revision") != r.Label("kube_statefulset_status_current_revision", "revision")
+		// With OnDelete or a partition, the revisions differ indefinitely. A history that begins with the outage cannot show an edit.
+		mayBeRecent := o.first == 0 || o.wasEdited(r)
+		return hasUpdate && mayBeRecent
 	default:
 		return o.wasEdited(r)
 	}
+}
+
+// mayStopAllPods reports whether the strategy of a Deployment allows a rollout to leave it without a ready pod.
+func mayStopAllPods(r *state.Resource) bool {
+	maxUnavailable, isRolling := r.Lookup("kube_deployment_spec_strategy_rollingupdate_max_unavailable")
+	if !isRolling {
+		return true
+	}
+	if r.Value("kube_deployment_spec_strategy_rollingupdate_max_surge") == 0 {
+		maxUnavailable = max(maxUnavailable, 1) // as in the controller, which could otherwise replace no pod
+	}
+	return maxUnavailable >= r.Value("kube_deployment_spec_replicas")
 }
 
 // wasEdited reports whether a version has another specification than the workload had shortly before the outage.

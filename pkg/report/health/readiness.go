@@ -1,6 +1,6 @@
 // Package health judges the readiness of pods and workloads, and the troubles of autoscalers, from their recorded states.
 //
-// The built-in alerts WorkloadDown, AutoscalerFailing and AutoscalerAtMaximum judge the same in PromQL.
+// The built-in alert WorkloadDown fires only for an overdue [Outage]. AutoscalerFailing and AutoscalerAtMaximum judge in PromQL.
 package health
 
 import (

@@ -53,6 +53,8 @@ type Facts struct {
 
 	// podsByWorkload caches the results of [Facts.podsOf].
 	podsByWorkload map[owner][]*state.Object
+	// histories caches the results of [Facts.historyOf].
+	histories map[owner]*state.History
 }
 
 // A Name identifies a pod or a claim.

@@ -105,6 +105,12 @@ func TestIncidents(t *testing.T) {
 			f.failing()
 			f.fire(WorkloadDownAlert, cart.Kind, cart.Name)
 		}, []string{"critical node_not_ready n1 [no_ready_pod failing_requests] [WorkloadDown]"}, "No pod of StatefulSet shop/cart is ready. Requests fail."},
+		"a DaemonSet on a dead node": {func(f *Facts) {
+			f.node("n1", "Unknown", 9000)
+			f.pod("a").Owners = []state.Owner{{Kind: state.KindDaemonSet, Name: "log"}}
+			f.Workloads = append(f.Workloads, historyOf(state.KindDaemonSet, "log", now-200,
+				state.Sample{Metric: "kube_daemonset_status_desired_number_scheduled", Value: 1}, state.Sample{Metric: "kube_daemonset_status_number_ready"}))
+		}, []string{"critical node_not_ready n1 []"}, ""},
 		"a dead node explains only one pod": {func(f *Facts) {
 			f.node("n1", "Unknown", 9000)
 			f.pod("a")

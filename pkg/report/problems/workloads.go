@@ -1,8 +1,6 @@
 package problems
 
 import (
-	"slices"
-
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -41,10 +39,10 @@ func (f *Facts) podsOf(w owner) []*state.Object {
 	return f.podsByWorkload[w]
 }
 
-// outageOf returns the ongoing outage of a workload, or nil.
+// outageOf returns the outage of a workload that may continue, or nil.
 func (f *Facts) outageOf(h *state.History) *health.Outage {
 	outage := health.LastOutage(h, f.Now)
-	if outage == nil || !outage.Ongoing {
+	if outage == nil || !outage.MayContinue(f.Now) {
 		return nil
 	}
 	var lastChange int64
@@ -61,6 +59,9 @@ func noReadyPods(f *Facts) (all []Problem) {
 		h := &f.Workloads[i]
 		outage := f.outageOf(h)
 		if outage == nil || !outage.Overdue() {
+			continue
+		}
+		if outage.AwaitsNodes(f.podsOf(ownerOfHistory(h)), func(name string) *state.Object { return f.Nodes[name] }) {
 			continue
 		}
 		p := aboutWorkload(ownerOfHistory(h), NoReadyPod, Critical)
@@ -98,12 +99,12 @@ func troubledAutoscalers(f *Facts) (all []Problem) {
 
 // awaitsStart reports whether an autoscaler lacks its metric while its workload is starting.
 func (f *Facts) awaitsStart(failure *health.LastingTrouble, target owner) bool {
-	i := slices.IndexFunc(f.Workloads, func(h state.History) bool { return ownerOfHistory(&h) == target })
-	if failure.Fault != health.LacksMetric || i < 0 {
+	h := f.historyOf(target)
+	if failure.Fault != health.LacksMetric || h == nil {
 		return false
 	}
-	outage := f.outageOf(&f.Workloads[i])
-	return outage != nil && outage.Starting()
+	outage := f.outageOf(h)
+	return outage != nil && outage.Ongoing && outage.Starting()
 }
 
 func aboutAutoscaler(name string, target owner, t Type, trouble *health.LastingTrouble) Problem {
@@ -120,10 +121,22 @@ func aboutAutoscaler(name string, target owner, t Type, trouble *health.LastingT
 
 // scaleTarget returns the workload of an autoscaler. It is zero if the autoscaler is unknown.
 func (f *Facts) scaleTarget(autoscaler Name) state.Owner {
-	for i := range f.Autoscalers {
-		if h := &f.Autoscalers[i]; (Name{h.Namespace, h.Name}) == autoscaler {
-			return h.Last().Resource.ScaleTarget()
+	h := f.historyOf(owner{autoscaler.Namespace, state.Owner{Kind: state.KindAutoscaler, Name: autoscaler.Name}})
+	if h == nil {
+		return state.Owner{}
+	}
+	return h.Last().Resource.ScaleTarget()
+}
+
+// historyOf returns the history of a workload or an autoscaler, or nil.
+func (f *Facts) historyOf(object owner) *state.History {
+	if f.histories == nil {
+		f.histories = map[owner]*state.History{}
+		for _, all := range [][]state.History{f.Workloads, f.Autoscalers} {
+			for i := range all {
+				f.histories[ownerOfHistory(&all[i])] = &all[i]
+			}
 		}
 	}
-	return state.Owner{}
+	return f.histories[object]
 }

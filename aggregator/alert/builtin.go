@@ -23,6 +23,8 @@ const minEventLife = 6 * time.Minute
 type Objects interface {
 	// Current returns an object, and whether it exists.
 	Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool)
+	// EachCurrent calls visit with each existing object of a kind. visit must not call these methods.
+	EachCurrent(kind state.Kind, visit func(state.Ref, *state.Object))
 	// Recent returns the recent versions of an object that exists or was deleted recently, oldest first.
 	Recent(kind state.Kind, namespace, name string) []*state.Object
 	// History returns the recent versions of an object with their times, and whether it exists.
@@ -139,7 +141,8 @@ func (m *Manager) annotate(x *expander, e *entry) {
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
 	e.facts = cmp.Or(explained.Text, m.causeOf(x.tracker.group, e).Text, e.facts)
-	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback), effectOnWorkload(m.env.Objects, e))
+	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback),
+		effectOnWorkload(m.env.Objects, e), m.effectOnRequests(x.tracker.group, e))
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
 }
 

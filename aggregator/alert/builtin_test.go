@@ -21,6 +21,8 @@ func (emptyCluster) Current(state.Kind, string, string) (state.Ref, *state.Objec
 	return state.Ref{}, nil, false
 }
 
+func (emptyCluster) EachCurrent(state.Kind, func(state.Ref, *state.Object)) {}
+
 func (emptyCluster) Recent(state.Kind, string, string) []*state.Object { return nil }
 
 func (emptyCluster) History(state.Kind, string, string) (state.History, bool) {

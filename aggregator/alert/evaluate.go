@@ -238,15 +238,13 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		}
 		return doubt
 	})
+	m.dropDisabledAutoscalers(j, found)
 	err = j.step(j.at, found, func(e *entry) string {
 		if doubtful[e] {
 			return h.String()
 		}
 		if m.causeOf(j.group, e).Undecided {
 			return "its object has not been checked yet"
-		}
-		if m.isStillDown(j, e) {
-			return cmp.Or(h.held(e), "its workload still has no ready pod")
 		}
 		return h.held(e)
 	})

@@ -1,7 +1,9 @@
 package alert
 
 import (
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -15,6 +17,9 @@ import (
 
 // aftermath is how long a resolved cause still explains its effects, whose rules read windows of some minutes.
 const aftermath = 5 * time.Minute
+
+// exitLead is how long before an incident the exit that caused it may have been. A controller reports it a moment later.
+const exitLead = time.Minute
 
 // The built-in alerts about pods that can be the cause of an incident. Warnings are none, because a receiver may
 // accept only critical alerts.
@@ -52,7 +57,9 @@ func (m *Manager) withholdEffects(jobs []job) {
 	if m.env.Objects == nil {
 		return
 	}
-	var causes map[state.Ref][]*entry
+	alerts := sync.OnceValue(m.alertsByWorkload)
+	pods := sync.OnceValue(func() map[state.Ref]workloadPods { return podsByWorkload(m.env.Objects, alerts()) })
+	reportsCrashes := sync.OnceValue(m.reportsCrashes)
 	for _, ef := range effects() {
 		i := slices.IndexFunc(jobs, func(j job) bool { return j.group.Source == rule.FromBuiltin && j.rule.Alert == ef.alert })
 		if i < 0 {
@@ -63,17 +70,30 @@ func (m *Manager) withholdEffects(jobs []job) {
 			if e.State != Firing || !e.FiredAt.Equal(j.at) {
 				continue
 			}
-			if causes == nil {
-				causes = m.alertsByWorkload()
-			}
+			others := alerts()[e.findWorkload(m.env.Objects)]
 			in := incident{effect: ef, job: j, entry: e, objects: m.env.Objects}
-			if why := in.whyWithheld(m.audible(causes[e.workload])); why != "" {
+			in.pods = func() workloadPods { return pods()[e.workload] }
+			why := in.whyWithheld(m.audible(others))
+			if why == "" && reportsCrashes() && in.mayBeCrashLoop(others) {
+				why = "a container has exited, and " + crashLooping + " may report the same incident"
+			}
+			if why != "" {
 				e.State = Pending
 				e.FiredAt = time.Time{}
 				e.note("The alert does not fire yet, because " + why + ".")
 			}
 		}
 	}
+}
+
+// reportsCrashes reports whether the built-in rule about crash loops is evaluated.
+func (m *Manager) reportsCrashes() bool {
+	for _, r := range m.rules {
+		if r.group.Source == rule.FromBuiltin && r.rule.Alert == crashLooping {
+			return !r.replacement.viable()
+		}
+	}
+	return false
 }
 
 // alertsByWorkload returns the pending, firing and resolved built-in alerts that are causes or effects.
@@ -108,10 +128,17 @@ type incident struct {
 	job     job
 	entry   *entry
 	objects Objects
+	// pods returns the pods of the workload. The first call in a round reads all pods of the cluster.
+	pods func() workloadPods
 }
 
 // whyWithheld returns why the alert must not fire, or "". others has the alerts of its workload.
 func (in *incident) whyWithheld(others []*entry) string {
+	if in.alert == problems.WorkloadDownAlert {
+		if why := in.whyNotOverdue(); why != "" {
+			return why
+		}
+	}
 	if in.alert == problems.AutoscalerFailingAlert {
 		outage := in.outageBehindAutoscaler()
 		if outage == nil {
@@ -123,23 +150,86 @@ func (in *incident) whyWithheld(others []*entry) string {
 	}
 	for _, name := range in.causes {
 		ofCause := slices.DeleteFunc(slices.Clone(others), func(e *entry) bool { return e.Name() != name })
-		if slices.ContainsFunc(ofCause, in.yieldsTo) || in.coverAllPods(ofCause) {
+		// A pod that cannot start receives no requests, so it explains nothing while other pods serve.
+		mayExplain := name != cannotStart || in.recentOutage() != nil
+		yields := mayExplain && slices.ContainsFunc(ofCause, in.yieldsTo)
+		if yields || in.coverAllPods(ofCause) {
 			return name + " reports the same incident"
 		}
 	}
 	return ""
 }
 
-// outageBehindAutoscaler returns the recent outage of a workload that leaves its autoscaler without metrics, or nil.
-func (in *incident) outageBehindAutoscaler() *health.Outage {
+// whyNotOverdue returns why the outage of the workload needs no message yet, or "".
+func (in *incident) whyNotOverdue() string {
+	outage := in.recentOutage()
+	switch {
+	case outage == nil:
+		return "its workload has a ready pod"
+	case outage.Starting():
+		return "its workload is starting"
+	case !outage.Overdue():
+		return "its workload has lacked a ready pod only briefly"
+	}
+	pods := slices.Collect(maps.Values(in.pods()))
+	switch {
+	case outage.AwaitsNodes(pods, in.node):
+		return "the nodes of its pods are not ready, or only just"
+	case outage.Moving(pods, in.node):
+		return "Kubernetes is replacing the pods of a node that is not ready"
+	default:
+		return ""
+	}
+}
+
+// node is a [health.Nodes].
+func (in *incident) node(name string) *state.Object {
+	_, o, exists := in.objects.Current(state.KindNode, "", name)
+	if !exists {
+		return nil
+	}
+	return o
+}
+
+// mayBeCrashLoop reports whether the alert should wait for a crash loop that has too few restarts for its own alert.
+// others has the alerts of the workload, including the silenced alerts.
+func (in *incident) mayBeCrashLoop(others []*entry) bool {
+	waitsForCrashes := in.alert == problems.WorkloadDownAlert || in.alert == problems.RequestsFailingAlert
+	if !waitsForCrashes || !in.job.at.Before(in.deadline()) {
+		return false
+	}
+	for name, pod := range in.pods() {
+		hasAlert := slices.ContainsFunc(others, func(e *entry) bool {
+			return e.Name() == crashLooping && e.active() && e.Labels.Get(podLabel) == name
+		})
+		mayGetAlert := !hasAlert && pod.Deleting == 0
+		if mayGetAlert && hasExitedSince(pod, in.began().Add(-exitLead)) {
+			return true
+		}
+	}
+	return false
+}
+
+// deadline returns the time until which the alert waits for a cause.
+func (in *incident) deadline() time.Time {
+	return in.entry.ActiveAt.Add(in.job.rule.For + in.wait)
+}
+
+// recentOutage returns the outage of the workload that is ongoing or has just ended, or nil.
+func (in *incident) recentOutage() *health.Outage {
 	outage := lastOutage(in.objects, in.entry.workload)
 	if outage == nil || in.job.at.Sub(time.Unix(outage.Until, 0)) >= aftermath {
 		return nil
 	}
+	return outage
+}
+
+// outageBehindAutoscaler returns the recent outage of a workload that leaves its autoscaler without metrics, or nil.
+func (in *incident) outageBehindAutoscaler() *health.Outage {
 	if lastFailure(in.objects, in.entry).Fault == health.CannotScale {
 		return nil
 	}
-	return outage
+	return in.recentOutage()
 }
 
 // yieldsTo reports whether one alert about a cause reports the incident, or is about to.
@@ -153,7 +243,9 @@ func (in *incident) yieldsTo(cause *entry) bool {
 	case hasPrecedence && isUnsent: // Each would wait for the other.
 		return false
 	case cause.State == Pending:
-		return at.Sub(in.entry.ActiveAt) < in.job.rule.For+in.wait
+		// A slow crash loop has its third restart shortly before the deadline. Its short "for" bounds the further wait.
+		isTimelyCrash := cause.Name() == crashLooping && !cause.ActiveAt.After(in.deadline())
+		return isTimelyCrash || at.Before(in.deadline())
 	case !in.isReported(cause):
 		return false
 	case includesEffect:

@@ -20,6 +20,16 @@ type deployment struct {
 	replicas float64
 	// downAt is the minute from which it has no ready pod, or 0.
 	downAt int
+	// exitAt is the minute in which the container of the pod api-1 was restarted, or 0.
+	exitAt int
+}
+
+func (d deployment) EachCurrent(_ state.Kind, visit func(state.Ref, *state.Object)) {
+	pod := d.Recent(state.KindPod, "", "")[0]
+	if d.exitAt > 0 && time.Now().After(minute(d.exitAt)) {
+		pod.Pod.Containers = []state.ContainerStatus{{Restarts: 1, Last: &state.Termination{Finished: minute(d.exitAt).Unix()}}}
+	}
+	visit(state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "api-1"}, pod)
 }
 
 func (d deployment) History(kind state.Kind, _, _ string) (state.History, bool) {
@@ -105,7 +115,23 @@ func TestOneIncidentFiresOneAlert(t *testing.T) {
 			objects: two, matches: matches{crash: {1, end}, scaler: {1, end}},
 			want: []string{crash + " 3-", scaler + " 5-"},
 		},
-		"a rollout does not end an outage": {objects: downAt(1), matches: matches{down: {1, 5}}, want: []string{down + " 3-"}},
+		"the outage is not overdue": {objects: two, matches: matches{down: {1, end}}},
+		"a slow crash loop": {
+			objects: deployment{replicas: 2, downAt: 1, exitAt: 2}, matches: matches{down: {1, end}, failing: {4, end}, crash: {6, end}},
+			want: []string{crash + " 8-"},
+		},
+		"a single restart": {
+			objects: deployment{replicas: 2, downAt: 1, exitAt: 2}, matches: matches{down: {1, end}},
+			want: []string{down + " 7-"},
+		},
+		"a new pod cannot start while old pods serve": {
+			objects: two, matches: matches{cannotStart: {1, end}, failing: {9, end}},
+			want: []string{cannotStart + " 6-", failing + " 9-"},
+		},
+		"a pod cannot start during an outage": {
+			objects: downAt(1), matches: matches{cannotStart: {1, end}, down: {1, end}, failing: {4, end}},
+			want: []string{cannotStart + " 6-"},
+		},
 		"the rules of users": {
 			objects: downAt(1), matches: matches{crash: {1, end}, down: {2, end}}, ofUsers: true,
 			want: []string{crash + " 3-", down + " 4-"},
@@ -116,7 +142,7 @@ func TestOneIncidentFiresOneAlert(t *testing.T) {
 				rules := rulesOf(
 					rule.Rule{Alert: regressed}, rule.Rule{Alert: failing},
 					rule.Rule{Alert: scaler, For: 4 * time.Minute}, rule.Rule{Alert: down, For: 2 * time.Minute},
-					rule.Rule{Alert: crash, For: 2 * time.Minute})
+					rule.Rule{Alert: crash, For: 2 * time.Minute}, rule.Rule{Alert: cannotStart, For: 5 * time.Minute})
 				byExpr := map[string]string{}
 				for i := range rules.groups[0].Rules {
 					r := &rules.groups[0].Rules[i]
@@ -133,7 +159,7 @@ func TestOneIncidentFiresOneAlert(t *testing.T) {
 					switch {
 					case !ok || isOutside:
 						return answer(coverage.Coverage{})
-					case alert == crash:
+					case alert == crash, alert == cannotStart:
 						return answer(coverage.Coverage{}, "namespace=shop,pod=api-1")
 					default:
 						return answer(coverage.Coverage{}, "namespace=shop,workload_kind=Deployment,workload=api")
@@ -148,5 +174,33 @@ func TestOneIncidentFiresOneAlert(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// failingAPI implements [Causes] for failing requests of the Deployment shop/api.
+type failingAPI struct{}
+
+func (failingAPI) Cause(l labels.Labels) Cause {
+	if labels.Equal(l, labels.FromStrings("alertname", "WorkloadRequestsFailing", "namespace", "shop", "workload_kind", "Deployment", "workload", "api")) {
+		return Cause{Text: "Requests fail."}
+	}
+	return Cause{}
+}
+
+func TestCausesDescribeFailingRequests(t *testing.T) {
+	m := &Manager{env: Env{Objects: deployment{}, Causes: []Causes{failingAPI{}}}}
+	for _, tt := range []struct {
+		labels []string
+		want   string
+	}{
+		{[]string{"alertname", crashLooping, "pod", "api-1"}, "Requests fail."},
+		{[]string{"alertname", "WorkloadDown", "workload_kind", "Deployment", "workload", "api"}, "Requests fail."},
+		{[]string{"alertname", "WorkloadDown", "workload_kind", "Deployment", "workload", "web"}, ""},
+		{[]string{"alertname", "ContainerOOMKilled", "pod", "api-1"}, ""},
+	} {
+		e := &entry{Alert: Alert{Labels: labels.FromStrings(append(tt.labels, "namespace", "shop")...)}}
+		if got := m.effectOnRequests(&rule.Group{Source: rule.FromBuiltin}, e); got != tt.want {
+			t.Errorf("%v: got %q, want %q", e.Labels, got, tt.want)
+		}
 	}
 }

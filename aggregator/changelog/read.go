@@ -55,6 +55,17 @@ func (r *Recorder) History(kind state.Kind, namespace, object string) (_ state.H
 	return state.History{}, false
 }
 
+// EachCurrent calls visit with the current version of each object of a kind. visit must not call the recorder.
+func (r *Recorder) EachCurrent(kind state.Kind, visit func(state.Ref, *state.Object)) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for _, e := range r.peek(kind).objects {
+		if e.Ended() == 0 {
+			visit(e.Ref, e.Last())
+		}
+	}
+}
+
 func (r *Recorder) lookup(kind state.Kind, n name) *entry {
 	if w := r.kinds[kind]; w != nil {
 		return w.objects[n]

@@ -54,6 +54,16 @@ func (c *churn) failToScale(name string) {
 	})
 }
 
+// disableAutoscaler adds an autoscaler with a minimum of zero, whose Deployment was scaled to zero by hand.
+func (c *churn) disableAutoscaler(name string) {
+	a := &autoscaling.HorizontalPodAutoscaler{ObjectMeta: c.oldInShop(name)}
+	a.Spec.ScaleTargetRef = autoscaling.CrossVersionObjectReference{Kind: "Deployment", Name: name}
+	a.Spec.MinReplicas = new(int32(0))
+	a.Spec.MaxReplicas = 4
+	a.Status.Conditions = []autoscaling.HorizontalPodAutoscalerCondition{{Type: autoscaling.ScalingActive, Status: core.ConditionFalse, Reason: "ScalingDisabled"}}
+	c.create(a)
+}
+
 // wantProblemsInShop checks the problems of the namespace, as "TYPE NAME EFFECTS ALERTS MESSAGE".
 func (c *churn) wantProblemsInShop(want ...string) {
 	c.t.Helper()
@@ -82,6 +92,7 @@ func TestEachIncidentOfAWorkloadIsReportedOnce(t *testing.T) {
 			c.launch("node-1", ownedBy(name, "Deployment", name), "4Gi")
 			c.setWorkloadReady(name, true)
 		}
+		c.disableAutoscaler("stopped")
 		c.advance(700)
 		c.wantFiring()
 		c.wantProblemsInShop()
@@ -116,5 +127,68 @@ func TestEachIncidentOfAWorkloadIsReportedOnce(t *testing.T) {
 		c.wantResponse(http.StatusOK, `"trouble":"cannot get its metric (FailedGetPodsMetric)"`, "/api/v1/workload/shop/Deployment/worker")
 		c.wantResponse(http.StatusOK, "worker-by-queue", "/api/v1/event/shop", "workload", "Deployment/worker")
 		c.wantAbsent("/api/v1/workload/shop?end="+c.at(900), "readiness")
+	})
+}
+
+// A crashLoop is a container that exits after each run from some second on. Its times are in seconds.
+type crashLoop struct {
+	name         string
+	next, run    int
+	hasProbe     bool
+	restarts     int32
+	backOff      int
+	isBackingOff bool
+}
+
+// step lets the container exit or restart, as a kubelet would.
+func (l *crashLoop) step(c *churn) {
+	l.isBackingOff = !l.isBackingOff
+	if l.isBackingOff {
+		l.backOff = min(max(10, 2*l.backOff), 300)
+		l.next += l.backOff
+	} else {
+		l.restarts++
+		l.next += l.run
+	}
+	c.editStatus(l.name, func(s *core.ContainerStatus) {
+		s.RestartCount = l.restarts
+		s.State = core.ContainerState{Running: &core.ContainerStateRunning{StartedAt: metav1.Now()}}
+		if l.isBackingOff {
+			s.State = waitingFor("CrashLoopBackOff")
+			s.LastTerminationState.Terminated = &core.ContainerStateTerminated{Reason: "Error", ExitCode: 1, FinishedAt: metav1.Now()}
+		}
+	})
+	c.setWorkloadReady(l.name, !l.isBackingOff && !l.hasProbe)
+}
+
+func TestCrashLoopsSendOneMessage(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(c *churn) {
+		const start, end = 720, 1440
+		c.create(&apps.StatefulSet{ObjectMeta: c.oldInShop("other")})
+		c.create(&apps.DaemonSet{ObjectMeta: c.oldInShop("other")})
+		var loops []*crashLoop
+		// In some phases, a run of a minute resets the pending crash alert, which then fires after WorkloadDown has stopped waiting.
+		for run, phases := range map[int][]int{5: {5, 25, 55}, 30: {5, 25, 55}, 60: {5, 25}} {
+			for _, phase := range phases {
+				for _, hasProbe := range []bool{true, false} {
+					name := fmt.Sprintf("app-%d-%d-%t", phase, run, hasProbe)
+					loops = append(loops, &crashLoop{name: name, next: start + phase, run: run, hasProbe: hasProbe})
+					c.launch("node-1", ownedBy(name, "Deployment", name), "4Gi")
+					c.setWorkloadReady(name, true)
+				}
+			}
+		}
+		for second := start; second < end; second += 5 {
+			c.advance(int64(second))
+			for _, l := range loops {
+				if l.next == second {
+					l.step(c)
+				}
+			}
+		}
+		for _, names := range []string{"ContainerCrashLooping", "ContainerCrashLooping|WorkloadDown"} {
+			c.wantValue(`count(max_over_time(ALERTS{alertstate="firing", alertname=~"`+names+`"}[15m]))`, end-60, fmt.Sprint(len(loops)))
+		}
 	})
 }

@@ -161,53 +161,29 @@ groups:
 
 - name: workloads
   rules:
-  # Each kind has 8 more minutes after a start from zero pods, its creation, or the start of a rollout.
-  # With the strategy Recreate, a Deployment reports its rollout only after the old pods have ended.
+  # The alert stays pending until the package health finds the outage overdue, so starts and rollouts need no exception here.
+  # The window bridges the moments in which a failing pod is ready.
   - alert: WorkloadDown
     expr: |
       group by (namespace, workload_kind, workload) (
         label_replace(label_replace(
-          kube_deployment_status_replicas_ready == 0
+          min_over_time(kube_deployment_status_replicas_ready[80s]) == 0
           and on (namespace, deployment) kube_deployment_spec_replicas > 0
-          unless on (namespace, deployment) (
-            kube_deployment_deletion_timestamp
-            or min_over_time(kube_deployment_spec_replicas[8m]) == 0
-            or (kube_deployment_created > time() - 480 unless max_over_time(kube_deployment_status_replicas_ready[8m]) > 0)
-            or (
-              max_over_time(kube_deployment_status_replicas_ready[8m]) > 0
-              and on (namespace, deployment) (
-                kube_deployment_status_condition{condition="Progressing", reason=~"NewReplicaSetCreated|FoundNewReplicaSet|ReplicaSetUpdated"} == 1
-                or (kube_deployment_status_replicas_updated == 0 and changes(kube_deployment_metadata_generation[8m]) > 0)
-              )
-            )
-          ),
+          unless on (namespace, deployment) kube_deployment_deletion_timestamp,
           "workload", "$1", "deployment", "(.+)"), "workload_kind", "Deployment", "", "")
         or label_replace(label_replace(
-          kube_statefulset_status_replicas_ready == 0
+          min_over_time(kube_statefulset_status_replicas_ready[80s]) == 0
           and on (namespace, statefulset) kube_statefulset_replicas > 0
-          unless on (namespace, statefulset) (
-            kube_statefulset_deletion_timestamp
-            or min_over_time(kube_statefulset_replicas[8m]) == 0
-            or (kube_statefulset_created > time() - 480 unless max_over_time(kube_statefulset_status_replicas_ready[8m]) > 0)
-            or (
-              max_over_time(kube_statefulset_status_replicas_ready[8m]) > 0
-              and on (namespace, statefulset) (kube_statefulset_status_update_revision unless kube_statefulset_status_current_revision)
-            )
-          ),
+          unless on (namespace, statefulset) kube_statefulset_deletion_timestamp,
           "workload", "$1", "statefulset", "(.+)"), "workload_kind", "StatefulSet", "", "")
         or label_replace(label_replace(
-          kube_daemonset_status_number_ready == 0
+          min_over_time(kube_daemonset_status_number_ready[80s]) == 0
           and on (namespace, daemonset) kube_daemonset_status_desired_number_scheduled > 0
-          unless on (namespace, daemonset) (
-            kube_daemonset_deletion_timestamp
-            or min_over_time(kube_daemonset_status_desired_number_scheduled[8m]) == 0
-            or (kube_daemonset_created > time() - 480 unless max_over_time(kube_daemonset_status_number_ready[8m]) > 0)
-            or (max_over_time(kube_daemonset_status_number_ready[8m]) > 0 and changes(kube_daemonset_metadata_generation[8m]) > 0)
-          ),
+          unless on (namespace, daemonset) kube_daemonset_deletion_timestamp,
           "workload", "$1", "daemonset", "(.+)"), "workload_kind", "DaemonSet", "", "")
       )
     for: 2m
-    keep_firing_for: 2m
+    keep_firing_for: 1m
     labels: {severity: critical}
     annotations:
       summary: No pod of a Deployment, StatefulSet or DaemonSet is ready, although some should be.

@@ -600,7 +600,7 @@ status: {replicas: 1, updatedReplicas: 1}
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: DeploymentReplicasMissing}}
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: WorkloadDown DeploymentReplicasMissing, problems: "", because: the alert stays pending while a workload starts}}
 spec: {replicas: 1}
 status: {replicas: 1, updatedReplicas: 1}
 ---
@@ -623,7 +623,7 @@ status: {replicas: 1, updatedReplicas: 1}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: StatefulSetReplicasMissing}}
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: WorkloadDown StatefulSetReplicasMissing, problems: "", because: the alert stays pending while a workload starts}}
 spec: {replicas: 1}
 status: {replicas: 1, updatedReplicas: 1}
 ---
@@ -651,7 +651,7 @@ status: {desiredNumberScheduled: 2}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
-metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z"}
+metadata: {namespace: shop, name: new, creationTimestamp: "2000-01-01T00:05:00Z", annotations: {alerts: WorkloadDown, problems: "", because: the alert stays pending while a workload starts}}
 status: {desiredNumberScheduled: 2}
 ---
 apiVersion: apps/v1

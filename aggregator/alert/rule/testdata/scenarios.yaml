@@ -175,56 +175,20 @@
     kube_pod_container_resource_limits{$p, container="proxy", node="n1", resource="memory"} 1e9x180
   fires: ['ContainerNearMemoryLimit{container="app", namespace="shop", node="n1", pod="web"} 15-75']
 
-- name: a Deployment has no ready pod for 2 minutes, and later for 20
+- name: a Deployment has no ready pod for a minute, and later for 20
   series: |
     kube_deployment_spec_replicas{$d} 2x180
-    kube_deployment_status_replicas_ready{$d} 2x9 0x1 2x47 0x19 2x100
+    kube_deployment_status_replicas_ready{$d} 2x9 0 2x48 0x19 2x100
   fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 62-82']
-- name: a Deployment is scaled to zero, and takes 9 minutes to start again
+- name: a Deployment is scaled to zero
   series: |
-    kube_deployment_spec_replicas{$d} 2x9 0x49 2x120
-    kube_deployment_status_replicas_ready{$d} 2x9 0x58 2x111
-- name: a new Deployment never starts
+    kube_deployment_spec_replicas{$d} 2x9 0x170
+    kube_deployment_status_replicas_ready{$d} 2x9 0x170
+- name: the pod of a DaemonSet is ready only now and then
   series: |
-    kube_deployment_created{$d} 60000x180
-    kube_deployment_spec_replicas{$d} 2x180
-    kube_deployment_status_replicas_ready{$d} 0x180
-    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} 1x180
-  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 10-']
-- name: a new Deployment fails soon after its start
-  series: |
-    kube_deployment_created{$d} 60000x180
-    kube_deployment_spec_replicas{$d} 2x180
-    kube_deployment_status_replicas_ready{$d} 0 2 0x178
-  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 4-']
-- name: the old pods of a Deployment take 4 minutes to end, and the new ones 4 to start
-  series: |
-    kube_deployment_spec_replicas{$d} 2x180
-    kube_deployment_metadata_generation{$d} 1x59 2x120
-    kube_deployment_status_replicas_ready{$d} 2x59 0x7 2x112
-    kube_deployment_status_replicas_updated{$d} 2x59 0x3 2x116
-    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} _x64 1x3
-- name: a rollout leaves a Deployment without ready pods
-  series: |
-    kube_deployment_spec_replicas{$d} 2x180
-    kube_deployment_status_replicas_ready{$d} 2x59 0x120
-    kube_deployment_status_condition{$d, condition="Progressing", status="true", reason="ReplicaSetUpdated"} _x60 1x120
-  fires: ['WorkloadDown{namespace="shop", workload="web", workload_kind="Deployment"} 69-']
-- name: the only pod of a StatefulSet takes 6 minutes for an update, and later fails
-  series: |
-    kube_statefulset_replicas{namespace="shop", statefulset="db"} 1x180
-    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 1x59 0x5 1x53 0x5 1x54
-    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x65
-    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="b"} _x66 1x114
-    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="a"} 1x59
-    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} _x60 1x120
-  fires: ['WorkloadDown{namespace="shop", workload="db", workload_kind="StatefulSet"} 122-128']
-- name: a DaemonSet gets its first node, is updated, and fails
-  series: |
-    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 0x29 1x150
-    kube_daemonset_metadata_generation{namespace="shop", daemonset="log"} 1x59 2x120
-    kube_daemonset_status_number_ready{namespace="shop", daemonset="log"} 0x34 1x24 0x4 1x54 0x60
-  fires: ['WorkloadDown{namespace="shop", workload="log", workload_kind="DaemonSet"} 122-']
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 1x180
+    kube_daemonset_status_number_ready{namespace="shop", daemonset="log"} 1x59 0 1 0 1 0 1 0 1x113
+  fires: ['WorkloadDown{namespace="shop", workload="log", workload_kind="DaemonSet"} 62-69']
 - name: a stuck rollout of a Deployment is one alert
   series: |
     kube_deployment_spec_replicas{namespace="shop", deployment="web"} 4x180
@@ -292,9 +256,8 @@
   fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 15-', 'WorkloadDown{namespace="shop", workload="db", workload_kind="StatefulSet"} 2-']
 - name: a StatefulSet starts its pods in turn, and later loses one
   series: |
-    kube_statefulset_created{namespace="shop", statefulset="db"} 60000x180
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 4x180
-    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 0x9 1x9 2x9 3x9 4x59 3x80
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 1x19 2x9 3x9 4x59 3x80
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x9 2x9 3x9 4x150
     kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
     kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="a"} 1x180

@@ -49,6 +49,15 @@ func (r *Ranking) Objects() []state.Ref {
 	return objects
 }
 
+// Nodes returns the sorted names of the nodes that have reported the items.
+func (r *Ranking) Nodes() (nodes []string) {
+	for _, s := range r.best {
+		nodes = append(nodes, s.nodes...)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 // object returns the pod or the workload that a key names.
 func (k key) object() state.Ref {
 	return state.Ref{Kind: cmp.Or(k.kind, state.KindPod), Namespace: k.namespace, Name: k.name}

@@ -16,6 +16,9 @@ import (
 // presentSeconds is how long ago a period may have ended to get the current readiness. It allows for a slot and a client's clock.
 const presentSeconds = 60
 
+// maxLookups is the number of namespaces up to which a search of each node's log for each is cheaper than a scan of all pods.
+const maxLookups = 8
+
 // endsNow reports whether the current objects describe the end of a period.
 func (s *Source) endsNow(end int64) bool {
 	return s.Objects != nil && end >= time.Now().Unix()-presentSeconds
@@ -46,17 +49,19 @@ func (s *Source) addReadiness(ctx context.Context, q *apiv1.TopRequest, ranking 
 	case top.Workloads:
 		ranking.Readiness = s.readinessOfWorkloads(ctx, q.Namespace, ranking.Objects())
 	case top.Pods:
-		ranking.Readiness = s.readinessOfPods(ctx, q.Namespace, ranking.Objects())
+		ranking.Readiness = s.readinessOfPods(ctx, q.Namespace, ranking.Objects(), ranking.Nodes())
 	}
 }
 
-func (s *Source) readinessOfPods(ctx context.Context, namespace string, pods []state.Ref) map[state.Ref]*health.Readiness {
+// readinessOfPods reads only the logs of some nodes, and the pods that have no node yet.
+func (s *Source) readinessOfPods(ctx context.Context, namespace string, pods []state.Ref, nodes []string) map[state.Ref]*health.Readiness {
 	var names []string
 	for _, pod := range pods {
 		names = append(names, pod.Name)
 	}
 	found := map[state.Ref]*health.Readiness{}
-	for _, h := range s.current(ctx, state.KindPod, namespace, model.Select().And(model.PodLabel, names)) {
+	where := model.Select().And(model.PodLabel, names).And(model.NodeLabel, append(nodes, ""))
+	for _, h := range s.current(ctx, state.KindPod, namespace, where) {
 		found[withoutUID(h.Ref)] = health.OfPod(h.Last())
 	}
 	return found
@@ -65,8 +70,16 @@ func (s *Source) readinessOfPods(ctx context.Context, namespace string, pods []s
 // readinessOfWorkloads returns what controllers report. For other kinds, it counts the existing pods as desired. Jobs have no readiness.
 func (s *Source) readinessOfWorkloads(ctx context.Context, namespace string, workloads []state.Ref) map[state.Ref]*health.Readiness {
 	found := map[state.Ref]*health.Readiness{}
+	names := map[state.Kind][]string{}
+	for _, w := range workloads {
+		names[w.Kind] = append(names[w.Kind], w.Name)
+	}
 	for _, kind := range health.Kinds() {
-		for _, h := range s.current(ctx, kind, namespace, nil) {
+		if len(names[kind]) == 0 {
+			continue
+		}
+		// The label pod stands for the name of any object.
+		for _, h := range s.current(ctx, kind, namespace, model.Select().And(model.PodLabel, names[kind])) {
 			found[withoutUID(h.Ref)] = health.OfWorkload(kind, h.Last())
 		}
 	}
@@ -82,7 +95,7 @@ func (s *Source) readinessOfWorkloads(ctx context.Context, namespace string, wor
 	if len(counted) == 0 {
 		return found
 	}
-	for _, h := range s.current(ctx, state.KindPod, namespace, model.Select().And(model.NamespaceLabel, namespaces)) {
+	for _, h := range s.podsIn(ctx, namespaces) {
 		owner := h.Last().Workload(h.Name)
 		w := state.Ref{Kind: owner.Kind, Namespace: h.Namespace, Name: owner.Name}
 		pod := health.OfPod(h.Last())
@@ -96,6 +109,18 @@ func (s *Source) readinessOfWorkloads(ctx context.Context, namespace string, wor
 		found[w].Desired += pod.Desired
 	}
 	return found
+}
+
+// podsIn returns the existing pods of some namespaces, which may be listed repeatedly.
+func (s *Source) podsIn(ctx context.Context, namespaces []string) (pods []state.History) {
+	namespaces = slices.Compact(slices.Sorted(slices.Values(namespaces)))
+	if len(namespaces) > maxLookups {
+		return s.current(ctx, state.KindPod, "", model.Select().And(model.NamespaceLabel, namespaces))
+	}
+	for _, namespace := range namespaces {
+		pods = append(pods, s.current(ctx, state.KindPod, namespace, nil)...)
+	}
+	return pods
 }
 
 // current returns the existing objects of a kind. It returns none if their states may be outdated, or if the caller

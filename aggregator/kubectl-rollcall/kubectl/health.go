@@ -3,6 +3,7 @@ package kubectl
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -31,12 +32,12 @@ func (s *podState) isUnreadyIn(c *apiv1.Container) bool {
 }
 
 // readyColumn returns the column READY. While all pods are ready, only wide output has room for it.
+// It must be the last column, because scripts read the others by position.
 func readyColumn[T any](items []T, readinessOf func(T) *health.Readiness) column {
 	if slices.ContainsFunc(items, func(item T) bool { return readinessOf(item).Lacks() }) {
 		return column{title: "READY", rank: withHeader}
 	}
-	isKnown := slices.ContainsFunc(items, func(item T) bool { return readinessOf(item) != nil })
-	return column{title: "READY", rank: when(isKnown, onlyWide)}
+	return column{title: "READY", rank: onlyWide}
 }
 
 func readyCell(r *health.Readiness) string {
@@ -44,6 +45,14 @@ func readyCell(r *health.Readiness) string {
 		return "-"
 	}
 	return fmt.Sprintf("%d/%d", r.Ready, r.Desired)
+}
+
+// readyFields returns the ready and the desired pods for CSV. They are empty if r is nil.
+func readyFields(r *health.Readiness) []string {
+	if r == nil {
+		return []string{"", ""}
+	}
+	return []string{strconv.Itoa(r.Ready), strconv.Itoa(r.Desired)}
 }
 
 // workloadHealth returns sentences on the readiness and the autoscalers of a workload, or "" if they are unknown.

@@ -155,13 +155,14 @@ func (u *usages) table() table {
 	if u.searched {
 		lastSeen = 0
 	}
+	ready := readyColumn(u.Items, func(e entity) *health.Readiness { return e.Readiness })
+	ready.rank = when(u.of == top.Pods || u.of == top.Workloads, ready.rank)
 	t := table{columns: slices.Concat(
 		[]column{
 			{title: "NAMESPACE", rank: when(u.namespaces, 0)},
 			{title: "POD", rank: when(some(func(e entity) bool { return e.Pod != "" }), 0)},
 			{title: "NAME"},
 			{title: "PODS", rank: when(u.of == top.Namespaces || u.of == top.Workloads, rankPods)},
-			readyColumn(u.Items, func(e entity) *health.Readiness { return e.Readiness }),
 		},
 		u.columns(top.CPU), u.columns(top.Memory),
 		[]column{
@@ -169,6 +170,7 @@ func (u *usages) table() table {
 			{title: "OOM KILLS", rank: when(restarted, rankKills)},
 			{title: "LAST SEEN", rank: lastSeen},
 			{title: "NODE", rank: when(some(func(e entity) bool { return e.Node != "" }), rankNode)},
+			ready,
 		},
 	)}
 	for _, e := range u.Items {
@@ -177,9 +179,9 @@ func (u *usages) table() table {
 			name += " (gone)"
 		}
 		t.rows = append(t.rows, slices.Concat(
-			[]string{e.Namespace, e.Pod, name, strconv.Itoa(e.Pods), readyCell(e.Readiness)},
+			[]string{e.Namespace, e.Pod, name, strconv.Itoa(e.Pods)},
 			u.cells(e.CPU, millicores), u.cells(e.Memory, mebibytes),
-			[]string{strconv.Itoa(e.Restarts), strconv.Itoa(e.OOMKills), clock(e.LastSeen, u.now), cmp.Or(e.Node, "-")},
+			[]string{strconv.Itoa(e.Restarts), strconv.Itoa(e.OOMKills), clock(e.LastSeen, u.now), cmp.Or(e.Node, "-"), readyCell(e.Readiness)},
 		))
 	}
 	return t
@@ -225,7 +227,7 @@ func (u *usages) records() [][]string {
 	rows := [][]string{{
 		"namespace", "name", "cpu", "cpuMean", "cpuP95", "cpuHighest", "memory", "memoryMean", "memoryP95", "memoryHighest",
 		"cpuChange", "cpuHighestAt", "cpuPercent", "memoryChange", "memoryHighestAt", "memoryPercent", "kind", "pod", "node", "lastSeen", "restarts", "oomKills",
-		"cpuHighestAtMost", "memoryHighestAtMost",
+		"cpuHighestAtMost", "memoryHighestAtMost", "readyPods", "desiredPods",
 	}}
 	for _, e := range u.Items {
 		row := []string{e.Namespace, e.Name}
@@ -237,6 +239,7 @@ func (u *usages) records() [][]string {
 		}
 		row = append(row, string(e.Kind), e.Pod, e.Node, unix(e.LastSeen), u.incidents(e.Restarts), u.incidents(e.OOMKills))
 		row = append(row, plain(e.CPU.HighestAtMost), plain(e.Memory.HighestAtMost))
+		row = append(row, readyFields(e.Readiness)...)
 		rows = append(rows, row)
 	}
 	return rows

@@ -16,7 +16,7 @@ func TestBoundOfAPeak(t *testing.T) {
 	for flag, want := range map[string][]string{
 		"--sort=max":    {"HIGHEST  AT MOST", "200m     230m", "between HIGHEST and AT MOST", "P95 is that of means over 6m"},
 		"--output=json": {`"highestAtMost": 230`},
-		"--output=csv":  {",230,\n"},
+		"--output=csv":  {",230,,,\n"},
 	} {
 		got := call(t.Context(), false, "top", "namespaces", "--server", server.URL, flag)
 		for _, text := range want {

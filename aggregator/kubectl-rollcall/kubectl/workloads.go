@@ -227,19 +227,19 @@ func (r *workloads) tables() []table {
 	}
 	t := table{columns: []column{
 		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "WORKLOAD"}, {title: "CONTAINER", rank: container}, {title: "PODS", rank: 5},
-		readyColumn(r.Items, func(w client.Workload) *health.Readiness { return w.Readiness }),
 		{title: "CPU REQ"}, {title: "CPU P95", rank: 1, forScripts: true}, {title: "CPU MAX", rank: 6}, {title: "CPU LIMIT", rank: 7}, {title: "NEW CPU", rank: withHeader},
 		{title: "MEM REQ"}, {title: "MEM P95", rank: 1, forScripts: true}, {title: "MEM MAX", rank: 3}, {title: "MEM LIMIT", rank: 3}, {title: "NEW MEM", rank: withHeader},
 		{title: "SAMPLES OF " + r.Since, rank: onlyWide}, {title: "OOM KILLS", rank: 8}, {title: "NEW CPU LIMIT", rank: 9}, {title: "NEW MEM LIMIT", rank: 9},
+		readyColumn(r.Items, func(w client.Workload) *health.Readiness { return w.Readiness }),
 	}}
 	for _, w := range r.Items {
 		for _, c := range w.Containers {
 			requests, limits := c.Recommended.Requests, c.Recommended.Limits
 			t.rows = append(t.rows, []string{
-				w.Namespace, reference(state.Kind(w.Kind), w.Name), c.Name, strconv.Itoa(w.Pods), readyCell(w.Readiness),
+				w.Namespace, reference(state.Kind(w.Kind), w.Name), c.Name, strconv.Itoa(w.Pods),
 				millicores(c.Requests.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), millicores(c.Limits.CPU), millicores(requests.CPU),
 				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory), mebibytes(requests.Memory),
-				fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills), millicores(limits.CPU), mebibytes(limits.Memory),
+				fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills), millicores(limits.CPU), mebibytes(limits.Memory), readyCell(w.Readiness),
 			})
 		}
 	}

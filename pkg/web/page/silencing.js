@@ -15,14 +15,28 @@ function scopeOf({ kind, namespace, name }) {
 }
 
 /**
+ * Returns the object that should get the silence of an alert.
+ * @param {Labels} labels
+ * @param {ObjectRef} subject
+ * @returns {ObjectRef}
+ */
+function holderOf(labels, subject) {
+  const { namespace } = subject;
+  // The workload of a failing autoscaler may not exist.
+  if (labels.alertname === 'AutoscalerFailing' && labels.horizontalpodautoscaler) {
+    return { kind: 'HorizontalPodAutoscaler', namespace, name: labels.horizontalpodautoscaler };
+  }
+  // Aggregators read no annotations of a custom workload.
+  const isCustom = isWorkload(subject) && !withPods.includes(subject.kind ?? '');
+  return isCustom ? { namespace } : subject;
+}
+
+/**
  * @param {{labels: Labels, object?: ObjectRef}} alert
  * @returns {Child}
  */
 export function silenceCommand({ labels, object: subject = {} }) {
-  // Aggregators read no annotations of a custom workload.
-  const isCustom = isWorkload(subject) && !withPods.includes(subject.kind ?? '');
-  /** @type {ObjectRef} */
-  const object = isCustom ? { namespace: subject.namespace } : subject;
+  const object = holderOf(labels, subject);
   const { kind, namespace, name } = object;
   let target = ['--all-namespaces'];
   if (kind) target = [`${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])];

@@ -24,7 +24,7 @@ type breakdown struct {
 	statuses, endpoints map[string]float64
 }
 
-// failuresOf counts the failed requests of a workload. endpoints has the labels by which they are told apart.
+// failuresOf counts the failed requests of a workload. endpoints has the labels that may name their endpoint.
 func (r *reader) failuresOf(ctx context.Context, f feed, w *apiv1.Workload, p period.Period, endpoints []string) breakdown {
 	by := slices.Concat(f.statusLabels(), endpoints)
 	ofPods := append([]string{model.PodLabel, f.ownerLabel}, by...)

@@ -31,7 +31,7 @@ type partition struct {
 	windows int
 }
 
-// partitions has those for scrapes at intervals of up to 30, 60 and 90 s. In each, a burst of a minute cannot reach all windows.
+// partitions has a partition for scrapes at intervals of up to 30, 60 and 90 s. A burst of a minute reaches no more than two windows.
 var partitions = []partition{{failingLength, 3}, {270, 2}, {380, 2}}
 
 // A failure describes the requests of a workload that keep failing.
@@ -40,7 +40,7 @@ type failure struct {
 	during period.Period
 	// began is the latest time at which the errors can have begun.
 	began int64
-	// counts are those of the windows since the errors have been high.
+	// counts covers the windows in which the errors were high, and seconds is their length.
 	*counts
 	seconds int64
 }
@@ -60,7 +60,7 @@ func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []re
 	if r.describeObjects(w).OldestPod == 0 { // It is scaled to zero, or is reported as down.
 		return nil, r.Objects.Unknown() == ""
 	}
-	// The errors that a proxy's own pods count are those of its backends.
+	// The errors that a proxy's own pods count belong to its backends.
 	readings = slices.DeleteFunc(slices.Clone(readings), func(one reading) bool { return len(one.feed.backends) > 0 && one.feed.isOfPods() })
 	if len(readings) == 0 {
 		return nil, !wasFailing

@@ -24,7 +24,7 @@ const (
 	// suspectShare is the part of its threshold that one pod or backend of a workload must reach in the search. The search covers
 	// more time than the check, and counts unusual probes.
 	suspectShare = 0.2
-	// maxPrefixed limits the metrics with a prefix in one search, and maxPrefixedPerNamespace those of a namespace.
+	// maxPrefixed limits the metrics with a prefix in one search, and maxPrefixedPerNamespace limits one namespace.
 	maxPrefixed, maxPrefixedPerNamespace = 256, 32
 )
 

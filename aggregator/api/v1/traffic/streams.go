@@ -14,7 +14,7 @@ const (
 	streamSeconds = 5
 	// maxStreams limits the methods that a query omits.
 	maxStreams = 64
-	// upgraded is the status of a request that has become a WebSocket. Its duration is that of the connection.
+	// upgraded is the status of a request that has become a WebSocket. It lasts as long as the connection.
 	upgraded = "101"
 )
 

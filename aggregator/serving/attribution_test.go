@@ -24,6 +24,7 @@ func TestNames(t *testing.T) {
 		ByTraefik: {
 			"shop-web-80@kubernetesgateway": attributed, "shop-web-80@kubernetes": unrelated,
 			router + "-svc-shop-web-0@kubernetesgateway": attributed,
+			router + "-wrr@kubernetesgateway":            attributed,
 			// A tenant has named its route after the first.
 			router + "-gw-edge-public-ep-web-0-0123456789abcdef0123-svc-shop-web-0@kubernetesgateway": unrelated,
 		},

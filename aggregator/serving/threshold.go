@@ -46,7 +46,7 @@ func parseShare(text string) (share float64, cause string) {
 	number = strings.TrimSpace(number)
 	share, err := strconv.ParseFloat(number, 64)
 	if err != nil || !decimal.MatchString(number) {
-		return 0, "is no positive decimal number"
+		return 0, "is not a share"
 	}
 	if isPercent {
 		share /= 100

@@ -8,7 +8,7 @@ import (
 )
 
 func TestParseThreshold(t *testing.T) {
-	const noNumber = "is no positive decimal number"
+	const noNumber = "is not a share"
 	for text, want := range map[string]Threshold{
 		"25%": {Share: 0.25}, "25 %": {Share: 0.25}, "0.25": {Share: 0.25}, " .5% ": {Share: 0.005}, "100%": {Share: 1}, "off": {Share: 1},
 		"": {Invalid: noNumber}, "NaN": {Invalid: noNumber}, "-5%": {Invalid: noNumber}, "0,25": {Invalid: noNumber}, "false": {Invalid: noNumber},

@@ -30,7 +30,7 @@ const (
 	hashPattern       = `\w+`
 )
 
-var gatewayBackend = regexp.MustCompile(`^(httproute-.+-ep-)` + entryPointPattern + `(-[0-9]+-)[0-9a-f]{20}(-svc-.+` + ofGateway + `)$`)
+var gatewayBackend = regexp.MustCompile(`^(httproute-.+-ep-)` + entryPointPattern + `(-[0-9]+-)[0-9a-f]{20}((?:-svc-.+|-wrr)` + ofGateway + `)$`)
 
 // withPlaceholders returns the name of a value of Traefik's label.
 func withPlaceholders(value string) string {
@@ -80,8 +80,11 @@ func (l *claimList) addTraefik(index int, rule Rule) {
 			l.addServiceName(d, "http-"+d.Port, ofGateway) // since 3.2
 			for _, gateway := range r.Gateways {
 				router := dashed("httproute", r.Namespace, r.Name, "gw", gateway, "ep")
-				value := fmt.Sprintf("%s-%s-%d-%s-svc-%s-%s-%d", router, anyEntryPoint, index, anyHash, d.Namespace, d.Service, i)
-				l.addRouteName(name{ByTraefik, value + ofGateway}, d)
+				router = fmt.Sprintf("%s-%s-%d-%s", router, anyEntryPoint, index, anyHash)
+				l.addRouteName(name{ByTraefik, fmt.Sprintf("%s-svc-%s-%s-%d%s", router, d.Namespace, d.Service, i, ofGateway)}, d)
+				if len(rule.Destinations) == 1 { // The metrics of routers name the weighted service above the destinations.
+					l.addRouteName(name{ByTraefik, router + "-wrr" + ofGateway}, d)
+				}
 			}
 		case IngressRoutes, OldIngressRoutes:
 			if len(rule.Destinations) > 1 {

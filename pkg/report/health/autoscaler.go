@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -35,6 +36,8 @@ type Trouble struct {
 	// since is the last transition of the condition, in Unix seconds, or 0.
 	since   int64
 	maximum int
+	// metric is set if the autoscaler has only one.
+	metric string
 }
 
 // An Autoscaler summarizes a HorizontalPodAutoscaler.
@@ -76,7 +79,24 @@ func FailureOf(o *state.Object) Trouble {
 	if isBelowMinimum || IsDisabled(o) {
 		return Trouble{}
 	}
-	return troubleOf(r, LacksMetric, "ScalingActive")
+	trouble := troubleOf(r, LacksMetric, "ScalingActive")
+	trouble.metric = onlyMetric(r)
+	return trouble
+}
+
+// onlyMetric returns the name of an autoscaler's metric, or "" if it has several.
+func onlyMetric(r *state.Resource) (name string) {
+	for _, s := range r.Samples {
+		if s.Metric != autoscalerPrefix+"spec_target_metric" {
+			continue
+		}
+		other, _ := s.Labels.Get("metric_name")
+		if name != "" && other != name {
+			return ""
+		}
+		name = other
+	}
+	return name
 }
 
 // IsDisabled reports whether an autoscaler is inactive only because its workload was scaled to zero by hand.
@@ -115,7 +135,7 @@ func (t Trouble) Predicate() string {
 	case CannotScale:
 		text = "cannot scale"
 	case LacksMetric:
-		text = "cannot get its metric"
+		text = strings.TrimSpace(fmt.Sprintf("cannot get its metric %.100s", t.metric))
 	case AtMaximum:
 		text = fmt.Sprintf("needs more than its maximum of %d pods", t.maximum)
 	default:

@@ -120,6 +120,14 @@ func TestAutoscalers(t *testing.T) {
 	old.Object.Resource.Conditions[0].Since = now - 7200
 	disabled := autoscaler(9000, 0, "ScalingActive", "ScalingDisabled")
 	disabled.Object.Resource.Samples[0].Value = 0
+	withMetrics := func(names ...string) state.Version {
+		v := failing(400)
+		for _, name := range names {
+			sample := state.Sample{Metric: autoscalerPrefix + "spec_target_metric", Labels: state.Labels{{"metric_name", name}}}
+			v.Object.Resource.Samples = append(v.Object.Resource.Samples, sample)
+		}
+		return v
+	}
 	var rare []state.Version
 	for seconds := int64(3000); seconds > 0; seconds -= 60 {
 		rare = append(rare, failing(seconds), working(seconds-15))
@@ -131,6 +139,8 @@ func TestAutoscalers(t *testing.T) {
 		want     string
 	}{
 		"failing":               {versions{working(900), failing(300)}, lacksMetric},
+		"with one metric":       {versions{withMetrics("queue_depth")}, "cannot get its metric queue_depth (FailedGetPodsMetric)"},
+		"with two metrics":      {versions{withMetrics("cpu", "queue_depth")}, lacksMetric},
 		"failing briefly":       {versions{working(900), failing(299)}, ""},
 		"before the history":    {versions{old}, lacksMetric},
 		"with breaks":           {versions{failing(400), working(200), failing(170), working(15)}, lacksMetric},

@@ -44,6 +44,8 @@ type Causes interface {
 type Cause struct {
 	// Text is added to the description.
 	Text string
+	// Since is the start of the cause in Unix seconds, or 0 if that is unknown.
+	Since int64
 	// Undecided is set if the object has not been checked yet. The alert then keeps its state.
 	Undecided bool
 }
@@ -135,12 +137,14 @@ func (m *Manager) annotate(x *expander, e *entry) {
 		return
 	}
 	explained := explain(m.env.Objects, e)
+	cause := m.causeOf(x.tracker.group, e)
+	explained.Since = cmp.Or(explained.Since, cause.Since)
 	began := time.Unix(explained.Since, 0).UTC()
 	if since == "" && explained.Since > 0 && began.Before(e.ActiveAt) {
 		since = began.Format(time.RFC3339)
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
-	e.facts = cmp.Or(explained.Text, m.causeOf(x.tracker.group, e).Text, e.facts)
+	e.facts = cmp.Or(explained.Text, cause.Text, e.facts)
 	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback),
 		effectOnWorkload(m.env.Objects, e), m.effectOnRequests(x.tracker.group, e))
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()

@@ -3,6 +3,8 @@ package simulated
 import (
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -63,7 +66,7 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 		c.wantResponse(http.StatusOK, "It is too early", web)
 		c.wantAbsent(problem, "bad_rollout")
 		c.wait(2 * time.Minute)
-		const failing = "20.0 % of its 5.0 requests a second fail. Most errors have the status 500. It was rolled out"
+		const failing = "20.0 % of its 5.0 requests a second fail. Most errors have the status 500. The errors began after a rollout."
 		c.wantResponse(http.StatusOK, failing, problem)
 		c.wantAbsent(problem+"/bank", "failing_requests")
 
@@ -89,6 +92,35 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 		c.wait(2 * time.Minute)
 		c.wantResponse(http.StatusOK, "trafficWarnings", "/api/v1/workload/shop")
 	})
+}
+
+func TestBadRolloutSendsOneAlert(t *testing.T) {
+	t.Parallel()
+	for want, share := range map[string]float64{"WorkloadRolloutRegressed": 0.04, "WorkloadRequestsFailing": 0.3} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			withScraping(t, func(c *churn) {
+				pods := c.release(1, "bbbbbbbb", requests, nil, "node-1")
+				c.wait(10 * time.Minute)
+				worse := func(age time.Duration) string {
+					return requests(age) + fmt.Sprintln(`http_requests_total{code="500"}`, 2*age.Seconds()*share)
+				}
+				c.release(2, "cccccccc", worse, pods, "node-1")
+				c.wait(19 * time.Minute)
+				list, _ := dataOf[alerts.List](c.all[0], "/api/v1/alerts", url.Values{"namespace": {"shop"}})
+				var firing []string
+				for _, a := range list.Alerts {
+					if a.State == "firing" {
+						firing = append(firing, a.Labels.Get("alertname")+" "+a.Object.Name)
+					}
+				}
+				if !slices.Equal(firing, []string{want + " web"}) {
+					t.Errorf("got the alerts %q", firing)
+				}
+				c.wantResponse(http.StatusOK, `"total":1,`, "/api/v1/problem/shop")
+			}, func(c *churn) { c.flags = append(c.flags, "--alerts") })
+		})
+	}
 }
 
 // proxied returns the metrics of ingress-nginx for shop/web, whose requests all fail from some age.
@@ -123,6 +155,7 @@ func TestErrorsAtProxyAreOneProblem(t *testing.T) {
 				c.restartAggregators()
 				c.wait(7 * time.Minute)
 				c.wantResponse(http.StatusOK, `"alerts":["WorkloadRequestsFailing"]`, problem)
+				c.wantResponse(http.StatusOK, `"since":`, problem)
 				c.wantAbsent(problem, "Not seen", `"type":"alert"`)
 			}, func(c *churn) {
 				c.flags = append(c.flags, flags...)

@@ -30,7 +30,7 @@ groups:
   rules:
   - alert: WorkloadRequestsFailing
     expr: max by (namespace, workload_kind, workload) (rollcall_workload_requests_failing) == 1
-    keep_firing_for: 5m
+    keep_firing_for: 3m
     labels: {severity: critical}
     annotations:
       summary: Many requests to a workload have failed for 3 minutes.

@@ -102,10 +102,10 @@ func (r *split) origins() string {
 }
 
 func formatFigure(chart apiv1.TrafficChart, v *float64) string {
-	switch {
-	case chart.Figure == apiv1.RateFigure:
+	switch chart.Figure {
+	case apiv1.RateFigure:
 		return figure(v, perSecond)
-	case chart.Figure == apiv1.ErrorsFigure:
+	case apiv1.ErrorsFigure:
 		return figure(v, apiv1.FormatRatio)
 	}
 	return boundOf(chart, v) + figure(v, apiv1.FormatSeconds)

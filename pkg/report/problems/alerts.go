@@ -119,7 +119,7 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 	added := map[Name]int{}
 	for _, a := range slices.SortedStableFunc(slices.Values(f.Alerts), byRelevance) {
 		p := f.problemOf(a)
-		if !selects(p) || f.nodeHasReturned(a) || f.apiServerHasReturned(a) {
+		if !selects(p) || f.hasEnded(a) {
 			continue
 		}
 		candidates := entries[ownerOf(&p)]
@@ -135,12 +135,21 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 		}
 		entry := &listed[at]
 		entry.Severity = min(entry.Severity, p.Severity)
+		if entry.Type == FailingRequests && a.Name == RequestsFailingAlert { // A new aggregator has not seen the errors begin.
+			entry.Since = cmp.Or(entry.Since, a.Since)
+		}
 		if !slices.Contains(entry.Alerts, a.Name) {
 			entry.Alerts = append(entry.Alerts, a.Name)
 		}
 	}
 	slices.SortStableFunc(listed, compare)
 	return listed
+}
+
+// hasEnded reports whether the facts show that the cause of a built-in alert has ended. The alert resolves minutes later.
+func (f *Facts) hasEnded(a Firing) bool {
+	requestsHaveRecovered := a.Kept && (a.Name == RequestsFailingAlert || a.Name == RolloutRegressedAlert)
+	return requestsHaveRecovered || f.nodeHasReturned(a) || f.apiServerHasReturned(a)
 }
 
 // apiServerHasReturned reports whether an alert is about an outage of the API server that has ended.

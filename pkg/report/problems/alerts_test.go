@@ -82,6 +82,7 @@ func TestEntriesOfAlerts(t *testing.T) {
 			[]Firing{silenced, {Name: "SiteDown", Text: "Site b is down."}},
 			[]string{"warning 2: Site b is down."},
 		},
+		"requests have recovered":     {[]Firing{{Name: RequestsFailingAlert, Critical: true, Kept: true}}, nil},
 		"the API server has returned": {[]Firing{{Name: "APIServerDown", Critical: true, Kept: true}}, nil},
 		"the node has returned":       {[]Firing{notReady("returned")}, nil},
 		"the node's state is too old": {[]Firing{notReady("outdated")}, []string{"critical 1: It is not ready."}},

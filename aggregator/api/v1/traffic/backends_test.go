@@ -54,7 +54,7 @@ func TestProxyReportsOnBackend(t *testing.T) {
 			if !strings.Contains(w.Traffic.Source, name) && name != "Contour" {
 				t.Errorf("the source is %q", w.Traffic.Source)
 			}
-			m.wantNote(w, "These figures were measured at")
+			m.wantNote(w, "Requests are measured at")
 
 			m.objects = nil // Its name is no evidence.
 			if got := m.result(hour, deployment("web")).Workloads[0].Traffic; got != nil {
@@ -163,6 +163,9 @@ func TestRequestsThatReachNoPod(t *testing.T) {
 	down := deployment("web")
 	down.Readiness = &health.Readiness{Desired: 2}
 	m.wantNote(m.result(hour, down).Workloads[0], "addRoutersLabels")
+
+	m.add(traefikRouters+backend+`, code="200"}`, 0, hour, during(0, hour/2, 10))
+	m.wantNote(m.result(hour, down).Workloads[0], "allowEmptyServices")
 
 	m.add(traefikRouters+backend+`, code="503"}`, 0, hour, during(hour/2, hour, 10))
 	w := m.result(hour, down).Workloads[0]

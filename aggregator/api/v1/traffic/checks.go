@@ -81,7 +81,7 @@ func (c *Checks) Cause(l labels.Labels) alert.Cause {
 		}
 		isLacking := func(lack problems.RequestLack) bool { return lack.Namespace == "" || lack.Namespace == w.Namespace }
 		_, isDecided := report.decided[w.Namespace]
-		return alert.Cause{Text: report.failing[w].Detail, Undecided: !isDecided && slices.ContainsFunc(report.lacks, isLacking)}
+		return alert.Cause{Text: report.failing[w].Detail, Since: report.failing[w].Since, Undecided: !isDecided && slices.ContainsFunc(report.lacks, isLacking)}
 	case problems.RolloutRegressedAlert:
 		report := c.Rollouts.report.Load()
 		if report == nil {

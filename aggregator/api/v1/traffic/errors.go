@@ -89,7 +89,7 @@ func (b breakdown) sentence() string {
 	return ""
 }
 
-// majority returns the value that has more than half of the failures, as printable text, or "".
+// majority returns the value that has more than half of the failures, or "".
 func (b breakdown) majority(byValue map[string]float64) string {
 	if len(byValue) == 0 {
 		return ""
@@ -98,6 +98,11 @@ func (b breakdown) majority(byValue map[string]float64) string {
 	if byValue[value] <= b.total/2 {
 		return ""
 	}
+	return printable(value)
+}
+
+// printable returns the value of a label as one short line.
+func printable(value string) string {
 	if len(value) > maxQuoted {
 		value = value[:maxQuoted] + "…"
 	}

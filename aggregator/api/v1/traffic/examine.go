@@ -8,7 +8,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -97,10 +96,14 @@ func (x examiner) describe(ctx context.Context, r *reader, w *apiv1.Workload, fo
 	if !wasFailing && !x.isFirstCheck { // At the first check, the errors may be of any age.
 		p.Since = found.began
 	}
-	rolledOut := x.lastRollout(ref)
-	if rolledOut > 0 && cmp.Or(p.Since, found.began)-rolledOut <= rolloutReach {
-		minutes := max(1, int(found.during.To-rolledOut)/60)
-		p.Detail += " It was rolled out " + obs.Count(minutes, "minute") + " ago."
+	switch rolledOut := x.lastRollout(ref); {
+	case rolledOut == 0, cmp.Or(p.Since, found.began)-rolledOut > rolloutReach:
+	case p.Since == 0:
+		p.Detail += " It has had a recent rollout."
+	case rolledOut <= p.Since:
+		p.Detail += " The errors began after a rollout."
+	default:
+		p.Detail += " A rollout has not ended them."
 	}
 	return p
 }

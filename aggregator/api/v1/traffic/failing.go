@@ -119,10 +119,10 @@ func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, e
 }
 
 // isFailing reports whether the errors exceed a threshold in every window, and by more than chance. A problem lasts until they
-// are below it in the last two windows.
+// are below it in all but the first window, which is for about two minutes.
 func isFailing(windows []*counts, threshold float64, wasFailing bool) bool {
 	if wasFailing {
-		return slices.ContainsFunc(windows[len(windows)-2:], func(c *counts) bool { return exceeds(c, threshold) })
+		return slices.ContainsFunc(windows[1:], func(c *counts) bool { return exceeds(c, threshold) })
 	}
 	all := sumOf(windows)
 	allowed := threshold * all.requests

@@ -61,12 +61,16 @@ func (r *reader) noteChoice(w *apiv1.Workload, c choice, readings []reading) {
 	first := readings[0]
 	switch {
 	case !slices.ContainsFunc(readings, func(one reading) bool { return !one.feed.isOfCallers() }):
-		addNote(w, "These figures were measured at %s, because the pods report none, or have only just begun.", first.feed.place())
+		addNote(w, "Requests are measured at %s, because the pods report none, or have only just begun.", first.feed.place())
 	case c.errors.feed.isOfCallers() && !first.feed.isOfCallers() && first.hasStatus:
 		addNote(w, "The errors were measured at %s, which has counted more than the pods, as when they crash or time out.", c.errors.feed.place())
 	}
 	if share := c.rate.born / c.rate.requests; share >= 0.1 && c.rate.born >= 20 {
-		addNote(w, "The charts and the latency lack %.0f %% of the requests, which began new series. If a label has paths with IDs, use their templates.", 100*share)
+		cause := "which began new series. If a label has paths with IDs, use their templates"
+		if c.rate.feed.proxy != "" {
+			cause = "which were the first with their status"
+		}
+		addNote(w, "The charts and the latency lack %.0f %% of the requests, %s.", 100*share, cause)
 	}
 	if r.mixedPath != "" {
 		addNote(w, "The figures include the probes of %s, because that path also gets other requests.", r.mixedPath)
@@ -89,12 +93,15 @@ func (r *reader) noteUnserved(w *apiv1.Workload) {
 		return
 	}
 	isBehindTraefik := attributedPattern(r.describeObjects(w).Backends, serving.ByTraefik) != "" && r.mayReport(w.Namespace, traefikServices)
-	isAtCallers := w.Traffic != nil && w.Traffic.ErrorsSource != "" && w.Traffic.ErrorsSource != apiv1.Application
+	t := w.Traffic
+	isCounted := t != nil && t.ErrorsSource != apiv1.Application && t.ErrorRatio != nil && *t.ErrorRatio >= defaultThreshold
+	const note = "No pod is ready, and the figures lack the requests that fail for that reason."
 	switch {
-	case isBehindTraefik && !r.mayReport(w.Namespace, traefikRouters):
-		addNote(w, "No pod is ready, and the figures lack the requests that fail for that reason. Traefik counts them only with the option addRoutersLabels.")
-	case w.Traffic != nil && !isAtCallers:
-		addNote(w, "No pod is ready, and the figures lack the requests that fail for that reason.")
+	case isCounted:
+	case isBehindTraefik:
+		addNote(w, note+" Traefik counts them only with the options addRoutersLabels and allowEmptyServices.")
+	case t != nil:
+		addNote(w, note)
 	}
 }
 

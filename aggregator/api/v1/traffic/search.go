@@ -147,7 +147,7 @@ type suspects map[state.Ref]float64
 // suspectsOf attributes the results of a search to workloads. lacks has the proxies with errors that belong to none.
 func (r *reader) suspectsOf(ctx context.Context, s *search) (found suspects, lacks []problems.RequestLack) {
 	found = suspects{}
-	unattributed := map[problems.RequestLack]bool{}
+	unattributed := map[[2]string]string{} // one backend for each namespace and proxy
 	jobs := map[labels.Label]float64{}
 	for i, c := range s.conventions {
 		if s.results[i].Err != nil {
@@ -159,13 +159,11 @@ func (r *reader) suspectsOf(ctx context.Context, s *search) (found suspects, lac
 			for _, ref := range refs {
 				found[ref] = max(found[ref], sample.F)
 			}
-			isIngress := len(c.backends) > 0 && !c.isOutbound
+			// Traefik's routers repeat the errors of its services, under names that may stand for several.
+			isIngress := len(c.backends) > 0 && !c.isOutbound && c.counter != traefikRouters
 			if isIngress && len(refs) == 0 && sample.F >= defaultThreshold {
-				lack := failureLack(sample.Metric.Get(model.NamespaceLabel), "some errors at "+c.proxy+" cannot be attributed to a workload")
-				if !unattributed[lack] {
-					lacks = append(lacks, lack)
-				}
-				unattributed[lack] = true
+				proxy := [2]string{sample.Metric.Get(model.NamespaceLabel), c.proxy}
+				unattributed[proxy] = max(unattributed[proxy], c.backendName(sample.Metric))
 			}
 			if c.mayBeRelayed && !sample.Metric.Has(senderPodLabel) {
 				job := senderJob(sample.Metric)
@@ -174,7 +172,22 @@ func (r *reader) suspectsOf(ctx context.Context, s *search) (found suspects, lac
 		}
 	}
 	r.addSenders(ctx, found, jobs, s.at.Unix())
+	for proxy, backend := range unattributed {
+		why := fmt.Sprintf("the errors of the backend %s at %s cannot be attributed to one workload", printable(backend), proxy[1])
+		lacks = append(lacks, failureLack(proxy[0], why))
+	}
+	slices.SortFunc(lacks, func(a, b problems.RequestLack) int { return cmp.Compare(a.Why, b.Why) })
 	return found, lacks
+}
+
+// backendName returns the name of the backend in a proxy's series.
+func (c convention) backendName(series labels.Labels) string {
+	for _, b := range c.backends {
+		if c.undisplaced(b).MatchSeries(series) && series.Has(b.label) {
+			return series.Get(b.label)
+		}
+	}
+	return ""
 }
 
 // workloadsOf returns the workloads whose requests a series of the search may count.

@@ -13,7 +13,9 @@ func testTargets(b *tab, s *story) {
 	u := visit(b, s.page)
 	u.follow("#views a", "Targets")
 	await(b, text("#coverage"), scraped)
-	b.shows("#targets li", "shop/mailer", down.Pod, "connection refused")
+	b.shows("#targets li", "shop/mailer", down.Pod+" is down")
+	// Once the agent has seen the container run and end, which takes 5 minutes, it no longer tries to connect.
+	await(b, `/connection refused|no running container/.test(`+text("#targets li")+`)`, true)
 	b.shows("#targets li.warning", "data/postgres", "No Service in data matches")
 	b.shows("#largest tbody tr", "http_request_duration_seconds_bucket", "shop/checkout", "72")
 	u.click("#targets summary", "3 targets")

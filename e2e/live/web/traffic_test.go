@@ -50,7 +50,7 @@ func testTrafficUnits(b *tab, s *story) {
 	b.shows(".result", "Result of A (%)", "B 42.0")
 
 	// With a factor, as for a histogram of milliseconds, the query implies no unit.
-	u = visit(b, s.replacing(`"histogram_quantile(`, `"0.001 * histogram_quantile(`)+path)
+	u = visit(b, s.replacing(`"clamp_min(`, `"0.001 * clamp_min(`)+path)
 	defer b.open("about:blank")
 	u.follow(latencyChart+" .soft a", "Open in Query")
 	await(b, firstQuery+`.startsWith("0.001")`, true)

@@ -211,6 +211,8 @@ func (s *scraping) checkTenants() {
 			if err != nil || status != http.StatusOK || !strings.Contains(body, own) {
 				s.Errorf("%s, %s: want %s in %d %.500s, %v", tenant, path, own, status, body, err)
 			}
+			// Every caller gets the names of Rollcall's own metrics.
+			body = strings.ReplaceAll(body, "rollcall_apiserver_down", "")
 			for _, word := range slices.Concat(slices.Collect(maps.Values(foreign))...) {
 				if at := strings.Index(body, word); at >= 0 {
 					s.Errorf("%s, %s: %s occurs in %.300s", tenant, path, word, body[max(0, at-100):])

@@ -18,7 +18,7 @@ const (
 	maxName    = 253
 )
 
-// podDelay is how long an event waits for its pod or autoscaler. The watch of Pods may lag behind that of Events, usually by
+// podDelay is how long an event waits for its pod or autoscaler. The watch of Pods may lag behind the watch of Events, usually by
 // milliseconds, and an event gets its node and workload only once.
 const podDelay = 2 * time.Second
 

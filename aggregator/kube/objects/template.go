@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxPorts and maxProbes limit those of a pod that are kept. A range of ports for media can have thousands.
+	// maxPorts and maxProbes limit the ports and the probes that are kept of one pod. A range of ports for media can have thousands.
 	maxPorts, maxProbes = 128, 16
 	// maxPath limits the path of a probe, in bytes.
 	maxPath = 256

@@ -90,7 +90,7 @@ func (r *split) tables() []table {
 	return []table{t}
 }
 
-// origins names the metric of the first chart, and those of the charts that are measured elsewhere.
+// origins names the metric of the first chart, and the metrics of the charts that are measured elsewhere.
 func (r *split) origins() string {
 	text := r.Charts[0].Metric
 	for _, chart := range r.Charts {

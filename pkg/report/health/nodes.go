@@ -27,7 +27,7 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 }
 
 // Moving reports whether the outage is of a Deployment that has lost its nodes, and may still end by itself. Kubernetes
-// replaces such pods after 5 minutes by default, but never those of a StatefulSet. pods includes the pods that are being deleted.
+// replaces such pods after 5 minutes by default, but never a StatefulSet's pods. pods includes the pods that are being deleted.
 func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 	if o.history.Kind != state.KindDeployment || o.Seconds >= startPatience {
 		return false

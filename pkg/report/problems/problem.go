@@ -93,7 +93,7 @@ type Problem struct {
 	Count int `json:"count"`
 	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable. For [Retention], it is the [Limit].
 	Reason string `json:"reason,omitempty"`
-	// Detail describes the problem, and then its effects. Message is that of a Warning event that explains the problem.
+	// Detail describes the problem, and then its effects. Message is the text of a Warning event that explains the problem.
 	Detail  string `json:"detail"`
 	Message string `json:"message,omitempty"`
 	// Effects has the types of the problems that this one causes. They have no entries of their own.

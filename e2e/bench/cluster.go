@@ -65,7 +65,7 @@ type size struct {
 	podLifetime time.Duration
 	// kubeletMetrics lets the kubelets serve /metrics and /metrics/cadvisor.
 	kubeletMetrics bool
-	// tenants adds the objects of package tenants, unhealthy pods, the series of all rules, and a reserve of nodes
+	// tenants adds the objects of package tenants, unhealthy pods, volumes, realistic memory, the series of all rules, and a reserve of nodes
 	// for [cluster.churn]. All agents must then be virtual.
 	tenants bool
 }
@@ -143,6 +143,8 @@ func (c *cluster) start(ctx context.Context) (err error) {
 		fleet.Nodes += churnReserve
 		fleet.Reserve = churnReserve
 		fleet.UnhealthyPercent = 1
+		fleet.VolumePercent = 10
+		fleet.ExtraMemory = 240 << 20
 		fleet.Sources = true
 	}
 	census, err := virtual.NewCensus(fleet)

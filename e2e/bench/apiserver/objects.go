@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,6 +137,10 @@ func (l *looks) pod(r *virtual.Resident) *corev1.Pod {
 	if l.deployments[r.Deployment].Endpoint != nil {
 		first := &p.Spec.Containers[0]
 		first.Ports = append(first.Ports, corev1.ContainerPort{Name: virtual.MetricsPortName, ContainerPort: virtual.MetricsPort, Protocol: corev1.ProtocolTCP})
+	}
+	if r.Claim != "" {
+		claim := corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: r.Claim}}
+		p.Spec.Volumes = append(slices.Clip(p.Spec.Volumes), corev1.Volume{Name: "data", VolumeSource: claim})
 	}
 	if r.Unhealthy {
 		makeUnhealthy(&p)

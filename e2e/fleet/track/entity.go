@@ -19,8 +19,11 @@ const (
 // even where cpu and memory are those of the answer before.
 const storage = 1<<model.RootFS | 1<<model.Logs | 1<<model.Ephemeral
 
+// resident are the metrics of memory in use.
+const resident = 1<<model.WorkingSet | 1<<model.Usage | 1<<model.RSS
+
 // paged come in whole pages.
-const paged = storage | 1<<model.WorkingSet | 1<<model.Usage | 1<<model.RSS | 1<<model.Swap
+const paged = storage | resident | 1<<model.Swap
 
 const pageBytes = 4096
 
@@ -30,6 +33,7 @@ type entity struct {
 	readings []reading
 	at       int     // the reading shown now
 	factor   float64 // its amounts, as a part of the recorded ones, for this pass over the recording
+	extra    uint64  // bytes of memory beyond the recorded ones
 	sample   model.Sample
 }
 
@@ -82,6 +86,8 @@ func (e *entity) gauges(now *reading, rng *rand.Rand) {
 		x, ok := now.Get(m)
 		switch {
 		case !ok || m.Counter() || 1<<m&storage != 0 || model.Extended.Has(m):
+		case 1<<m&resident != 0:
+			e.sample.Set(m, e.pages(x)+e.extra)
 		case 1<<m&paged != 0:
 			e.sample.Set(m, e.pages(x))
 		default: // cpu

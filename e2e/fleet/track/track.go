@@ -58,6 +58,20 @@ func (t *Track) arrange() {
 	t.samples = make([]model.Sample, len(t.entities))
 }
 
+// Enlarge adds up to limit bytes of memory to each container of a pod that was recorded with less than half of that. The seed
+// determines the amounts.
+func (t *Track) Enlarge(limit, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, limit))
+	pod := &t.entities[0]
+	for i := range t.entities[1:] {
+		c := &t.entities[1+i]
+		if recorded, _ := c.readings[c.at].Get(model.WorkingSet); recorded < limit/2 {
+			c.extra = rng.Uint64N(limit) / pageBytes * pageBytes
+			pod.extra += c.extra
+		}
+	}
+}
+
 // Restart gives the i-th container, by name, a new start in Unix seconds, and
 // counters that begin anew.
 func (t *Track) Restart(i int, start int64) { t.entities[1+i].restart(start) }

@@ -125,7 +125,9 @@ func (c *cast) newLife(i, blocks int, begin func(seed uint64, start int64) *trac
 
 func (c *cast) podLife(r *track.Recording, i, containers, blocks int) *life {
 	l := c.newLife(i, blocks, func(seed uint64, start int64) *track.Track {
-		return r.PodTrack(i%r.Pods(), containers, seed, start)
+		t := r.PodTrack(i%r.Pods(), containers, seed, start)
+		t.Enlarge(c.cfg.ExtraMemory, seed)
+		return t
 	})
 	l.containers = containers
 	if i%8 == 0 {

@@ -29,6 +29,8 @@ type Resident struct {
 	Start int64
 	// IP differs from that of all other present pods, and from that of the pod's predecessor.
 	IP netip.Addr
+	// Claim names its persistent volume claim, if it has one.
+	Claim string
 	// Unhealthy is set if the pod is never ready, and cannot be scraped. It has samples all the same.
 	Unhealthy bool
 }
@@ -111,6 +113,7 @@ func (c *cast) resident(node, place int, slot int64) Resident {
 	return Resident{
 		PodRef: ref, Node: nodeName(node), Deployment: int(p.deployment), Containers: p.work.life.names, Start: start,
 		IP:        netip.AddrFrom4([4]byte{10, byte(host >> 16), byte(host >> 8), byte(host)}),
+		Claim:     c.claim(p),
 		Unhealthy: int(mix(hash(ref.UID))%100) < c.cfg.UnhealthyPercent,
 	}
 }

@@ -25,8 +25,8 @@ const (
 	maxHistory = 7 * 24 * time.Hour
 )
 
-// Config says what fleet of virtual agents to run. All but Reserve, Lifetime, UnhealthyPercent, Copies, Sources
-// and Log is required.
+// Config says what fleet of virtual agents to run. All but Reserve, Lifetime, UnhealthyPercent, ExtraMemory,
+// VolumePercent, Copies, Sources and Log is required.
 type Config struct {
 	Nodes int
 	// Reserve is how many of the nodes, counted from the last, are absent until [Fleet.Add].
@@ -45,6 +45,10 @@ type Config struct {
 	Lifetime time.Duration
 	// UnhealthyPercent is the share of the pods with [Resident.Unhealthy].
 	UnhealthyPercent int
+	// ExtraMemory is the most that is added to the memory of a small container, in bytes. Nearly all recorded ones are small.
+	ExtraMemory uint64
+	// VolumePercent is the share of the places for pods that have a [Resident.Claim].
+	VolumePercent int
 	// Copies makes the agents report their history and accept orders for copies. They serve a copy of a
 	// virtual node from that node's history. They exchange no data with real agents.
 	Copies bool

@@ -99,13 +99,12 @@ func (r *ring) blocks(q *model.Query) iter.Seq2[int64, int] {
 	}
 }
 
-// Chunks implements [peer.Ring]: block by block, by namespace, name and UID. There are no
-// volumes.
+// Chunks implements [peer.Ring]: block by block, by namespace, name and UID.
 func (r *ring) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
+	if q.Volumes {
+		return r.volumeChunks(&q)
+	}
 	return func(yield func([]byte, error) bool) {
-		if q.Volumes {
-			return
-		}
 		var buf []byte
 		for block, index := range r.blocks(&q) {
 			for _, a := range r.actors(block, &q) {

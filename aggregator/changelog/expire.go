@@ -100,6 +100,7 @@ func (r *Recorder) trim(l *log, before int64) bool {
 		r.charge(l, -historySize(&state.History{Ref: e.Ref, Versions: e.Versions[:first+1]}))
 		e.Versions = slices.Clone(e.Versions[first:])
 		if e.Versions[0].Object != nil {
+			r.index(e)
 			return false
 		}
 		r.forget(e)

@@ -12,6 +12,8 @@ type log struct {
 	node    string   // empty for the log of a kind
 	entries []*entry // sorted by Ref
 	events  []event  // sorted by [state.Event.Compare]
+	// unhealthy has the entries of a node's pods that are not healthy or have several versions, sorted by Ref.
+	unhealthy []*entry
 	// floor is the time from which nothing was dropped. If tight is set, the last drop was for lack
 	// of room.
 	floor int64
@@ -39,8 +41,9 @@ type entry struct {
 	log    *log
 	change uint64 // the number of its last change; see [delivery]
 	list   uint32 // the last list during or after which the object was seen; see [watch]
-	// healthy caches [state.Object.IsHealthyPod] for the last version.
-	healthy bool
+	// indexed is set if the entry is in [Recorder.pods]. namesake is then the next pod with its name, or nil.
+	indexed  bool
+	namesake *entry
 }
 
 // selected returns the part of the history that a filter selects, and whether there is any.
@@ -61,8 +64,11 @@ type name struct{ namespace, name string }
 
 func nameOf(ref state.Ref) name { return name{ref.Namespace, ref.Name} }
 
-func (l *log) search(ref state.Ref) (int, bool) {
-	return slices.BinarySearchFunc(l.entries, ref, func(e *entry, ref state.Ref) int { return e.Compare(ref) })
+func (l *log) search(ref state.Ref) (int, bool) { return search(l.entries, ref) }
+
+// search returns the place of an object among sorted entries, and whether it is there.
+func search(entries []*entry, ref state.Ref) (int, bool) {
+	return slices.BinarySearchFunc(entries, ref, func(e *entry, ref state.Ref) int { return e.Compare(ref) })
 }
 
 // entry returns the entry of an object. If it is new, the caller must add a version.

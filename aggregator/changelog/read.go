@@ -98,25 +98,6 @@ func (r *Recorder) NodeLog(node string, f *state.Filter) state.Log {
 	return part
 }
 
-// UnhealthyPods is like [Recorder.NodeLog] for a filter of pods, but omits those whose only version in memory
-// is [state.Object.IsHealthyPod]. It reports whether it has omitted a pod that the filter selects.
-func (r *Recorder) UnhealthyPods(node string, f *state.Filter) (part state.Log, omitted bool) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	l := cmp.Or(r.nodes[node], &log{floor: r.forgotten})
-	for _, e := range l.candidates(f) {
-		if !e.healthy || len(e.Versions) > 1 {
-			if h, ok := e.selected(f); ok {
-				part.Histories = append(part.Histories, h)
-			}
-		} else if !omitted {
-			_, omitted = e.selected(f)
-		}
-	}
-	part.Watched = l.watched(r.nodesWatched(f.Kinds), f.Period)
-	return part, omitted
-}
-
 // Lifetime returns the time for which memory has the whole log of a node, and the time in which its Node has
 // existed according to memory. That may include time in which it was not watched.
 func (r *Recorder) Lifetime(node string) (watched, existed period.Set) {

@@ -40,10 +40,12 @@ type Change struct {
 type Recorder struct {
 	cfg Config
 
-	mu     sync.RWMutex
-	kinds  map[state.Kind]*watch
-	nodes  map[string]*log
-	names  []string // the keys of nodes, sorted
+	mu    sync.RWMutex
+	kinds map[state.Kind]*watch
+	nodes map[string]*log
+	names []string // the keys of nodes, sorted
+	// pods has, by name, the first of the pods with that name in the logs of nodes.
+	pods   map[string]*entry
 	quotas quotas
 	bytes  int // of all logs but that of alerts
 	budget int // limits bytes
@@ -67,7 +69,7 @@ func New(cfg Config) *Recorder {
 	cfg.MaxBudget = max(cfg.MaxBudget, cfg.Budget)
 	cfg.Linger = max(cfg.Linger, minLinger)
 	cfg.Namespaces = slices.Sorted(slices.Values(cfg.Namespaces))
-	r := &Recorder{cfg: cfg, budget: cfg.MaxBudget, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, quotas: quotas{}}
+	r := &Recorder{cfg: cfg, budget: cfg.MaxBudget, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, pods: map[string]*entry{}, quotas: quotas{}}
 	r.watchOf(state.KindPod)
 	r.watchOf(state.KindNode)
 	return r
@@ -240,7 +242,7 @@ func (r *Recorder) remove(e *entry) {
 // push appends a version. Readers do not see it, because their slices end before it.
 func (r *Recorder) push(e *entry, v state.Version) {
 	e.Versions = append(e.Versions, v)
-	e.healthy = v.Object.IsHealthyPod()
+	r.index(e)
 	if n := len(e.Versions); n > 1 {
 		r.charge(e.log, historySize(&state.History{Ref: e.Ref, Versions: e.Versions[n-2:]}))
 		e.log.expires(v.At)
@@ -255,7 +257,7 @@ func (r *Recorder) push(e *entry, v state.Version) {
 func (r *Recorder) rewrite(e *entry, versions []state.Version) {
 	before := historySize(&e.History)
 	e.Versions = versions
-	e.healthy = len(versions) > 0 && versions[len(versions)-1].Object.IsHealthyPod()
+	r.index(e)
 	r.charge(e.log, historySize(&e.History)-before)
 	if len(versions) > 1 {
 		e.log.expires(versions[1].At)
@@ -263,8 +265,9 @@ func (r *Recorder) rewrite(e *entry, versions []state.Version) {
 	e.change = e.log.changed(time.Now().Unix())
 }
 
-// forget removes an entry from the index of names.
+// forget removes an entry from all indexes.
 func (r *Recorder) forget(e *entry) {
+	r.unindex(e)
 	if objects := r.kinds[e.Kind].objects; objects[nameOf(e.Ref)] == e {
 		delete(objects, nameOf(e.Ref))
 	}

@@ -89,6 +89,7 @@ func checkSizes(t *testing.T, r *Recorder) {
 	t.Helper()
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	checkIndexes(t, r)
 	total := 0
 	check := func(l *log) {
 		size := 0

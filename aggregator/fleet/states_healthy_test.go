@@ -100,6 +100,8 @@ func TestSkippingHealthyPodsChangesNoResult(t *testing.T) {
 						if q := randomQuery(random, family); q.IgnoresHealthyPods() {
 							shortcuts++
 							compareWithAllPods(t, f, q)
+						} else if q.Name != "" && family.Kind == state.KindPod {
+							compareWithAllPods(t, f, q)
 						}
 					}
 				}

@@ -5,10 +5,48 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
+
+// A memoryReader reads the logs of nodes in memory for one query, through the recorder's indexes where they apply.
+type memoryReader struct {
+	recorder    *changelog.Recorder
+	filter      *state.Filter
+	skipHealthy bool
+	// hosts has the nodes of the pods that the filter names, if namesPods is set.
+	hosts     map[string]bool
+	namesPods bool
+}
+
+func (r *statesRun) newMemoryReader() *memoryReader {
+	m := &memoryReader{recorder: r.recorder, filter: &r.query.Filter, skipHealthy: r.query.IgnoresHealthyPods()}
+	m.hosts, m.namesPods = r.recorder.NodesOfPods(m.filter)
+	return m
+}
+
+func (m *memoryReader) rulesOut(node string) bool { return m.namesPods && !m.hosts[node] }
+
+// read returns the part of a node's log that the query needs.
+func (m *memoryReader) read(node string) state.Log {
+	switch {
+	case m.rulesOut(node):
+		return state.Log{Watched: m.recorder.Watched(node, m.filter)}
+	case m.skipHealthy:
+		return m.recorder.UnhealthyPods(node, m.filter)
+	}
+	return m.recorder.NodeLog(node, m.filter)
+}
+
+// selects reports whether the filter selects anything on a node, including the pods that read has skipped. log is its result.
+func (m *memoryReader) selects(node string, log *state.Log) bool {
+	if !isEmpty(log) {
+		return true
+	}
+	return m.skipHealthy && !m.rulesOut(node) && m.recorder.HasHistories(node, m.filter)
+}
 
 // Current passes the selected part of each log in memory to visit, and sends no request. The logs have
 // all current objects, but only the history that is still in memory. The result lists the kinds that

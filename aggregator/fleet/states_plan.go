@@ -30,7 +30,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		planned[t.Node] = true
 	}
 	narrow := r.excludesNamespaces()
-	skipHealthy := r.query.IgnoresHealthyPods()
+	memory := r.newMemoryReader()
 	elapsed := period.Of(r.elapsed)
 	candidates := map[string]int64{} // the nodes that the pod locations may rule out
 	for _, node := range r.candidates() {
@@ -40,10 +40,10 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		if planned[node] || !r.selects(node) {
 			continue
 		}
-		log, selected := r.nodeLog(node, skipHealthy)
+		log := memory.read(node)
 		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) {
 			remote = append(remote, statesPeriod{NodePeriod: NodePeriod{Node: node, From: r.query.From, To: r.query.To - 1}})
-			if narrow && !selected {
+			if narrow && !memory.selects(node, &log) {
 				candidates[node] = r.elapsed.From
 			}
 			continue
@@ -51,24 +51,14 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		if err := r.runLocally(node, log); err != nil {
 			return nil, 0, err
 		}
-		if selected || !narrow && r.known.expects(node) {
+		isCounted := !narrow && r.known.expects(node)
+		if isCounted || memory.selects(node, &log) {
 			r.count(node)
 		}
 	}
 	ruledOut := r.ruleOut(ctx, candidates)
 	remote = slices.DeleteFunc(remote, func(t statesPeriod) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
-}
-
-// nodeLog returns the selected part of a node's log in memory. It also reports whether the filter selects
-// anything there, including the pods that are skipped.
-func (r *statesRun) nodeLog(node string, skipHealthy bool) (_ state.Log, selected bool) {
-	if skipHealthy {
-		log, omitted := r.recorder.UnhealthyPods(node, &r.query.Filter)
-		return log, omitted || !isEmpty(&log)
-	}
-	log := r.recorder.NodeLog(node, &r.query.Filter)
-	return log, !isEmpty(&log)
 }
 
 // planSamples returns the nodes whose samples the operation needs.

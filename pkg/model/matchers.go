@@ -71,6 +71,21 @@ func alternatives(values []string) string {
 	return strings.Join(quoted, "|")
 }
 
+// valuesOf is the inverse of [OneOf] for names of objects, in which only the dot needs quoting. It returns false for any other matcher.
+func valuesOf(m *labels.Matcher) (values []string, ok bool) {
+	if m.Type != labels.MatchRegexp {
+		return []string{m.Value}, m.Type == labels.MatchEqual
+	}
+	for quoted := range strings.SplitSeq(m.Value, "|") {
+		value := strings.ReplaceAll(quoted, `\.`, ".")
+		if regexp.QuoteMeta(value) != quoted {
+			return nil, false
+		}
+		values = append(values, value)
+	}
+	return values, true
+}
+
 // Matching returns the matcher label=~pattern. It panics if the pattern is invalid.
 func Matching(label, pattern string) *labels.Matcher {
 	return labels.MustNewMatcher(labels.MatchRegexp, label, pattern)

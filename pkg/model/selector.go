@@ -80,6 +80,22 @@ func (s *Selector) Constrains(label string) bool {
 		slices.ContainsFunc(c.lists, func(l valueList) bool { return l.label == label })
 }
 
+// Values returns a list that has every value of a label that meets the conditions. It returns false if no condition is a list.
+func (s *Selector) Values(label string) (values []string, ok bool) {
+	c := s.conditions()
+	for _, l := range c.lists {
+		if l.label == label {
+			return slices.Clone(l.values), true
+		}
+	}
+	for _, m := range c.matchers.Only(label) {
+		if values, ok := valuesOf(m); ok {
+			return values, true
+		}
+	}
+	return nil, false
+}
+
 // Without returns a copy of s without the conditions on label, or nil if no
 // condition remains.
 func (s *Selector) Without(label string) *Selector {

@@ -65,3 +65,24 @@ func TestAnd(t *testing.T) {
 		t.Errorf("the list of nodes in %s is not treated as a condition", s)
 	}
 }
+
+func TestValues(t *testing.T) {
+	for text, want := range map[string][]string{
+		`pod="a"`:                    {"a"},
+		`pod=~"a-1|b\\.c"`:           {"a-1", "b.c"},
+		`pod!="a",pod=~"a|b"`:        {"a", "b"},
+		`pod=~"a|b.c"`:               nil,
+		`pod=~"(?i)a|b"`:             nil,
+		`pod=~"a\\|b"`:               nil,
+		`pod!~"a|b"`:                 nil,
+		`namespace="a",pod=~"web.*"`: nil,
+	} {
+		s, err := ParseSelector(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, ok := s.Values(PodLabel); !slices.Equal(got, want) || ok != (want != nil) {
+			t.Errorf("%s: got %q and %t, want %q", text, got, ok, want)
+		}
+	}
+}

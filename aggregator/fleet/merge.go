@@ -207,6 +207,7 @@ func (m *merging) finish(operation int) error {
 		}
 		c.Add(&ofNode)
 	}
+	slices.Sort(c.Nodes) // Each union would sort a copy.
 	if !op.idle {
 		op.grant.Redact(&c)
 	}

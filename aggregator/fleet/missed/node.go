@@ -33,10 +33,10 @@ type Result struct {
 // adds the missed scrapes that only the history of targets shows. covered must describe that node alone.
 func (c *Checker) Narrow(covered *coverage.Coverage, o *eval.Operation, node *replicas.Node, reply Reply) Result {
 	covered.Provisional = len(covered.Missing) > 0
-	outage, omitted := c.Outage(node)
-	n := nodeCheck{Checker: c, operation: o, node: node, covered: covered, withoutZeros: omitted}
+	n := nodeCheck{Checker: c, operation: o, node: node, covered: covered}
 	switch {
 	case !reply.Delivered:
+		outage, _ := c.Outage(node)
 		hasFailedWhileUp := len(covered.Missing) > 0 && !covered.Missing[0].Outcome.SuggestsDown()
 		if reply.Interrupted || hasFailedWhileUp {
 			outage = eval.Outage{}
@@ -68,8 +68,6 @@ type nodeCheck struct {
 	// gaps and down are from the node's report if it has one. Otherwise they are assumed.
 	hasReport  bool
 	gaps, down period.Set
-	// withoutZeros has the targets that the node's outage omits.
-	withoutZeros []history.Target
 	// recent has all the node's targets of the period remembered.
 	recent     []history.Target
 	remembered period.Period

@@ -37,7 +37,8 @@ func (n *nodeCheck) targetMisses() (all []eval.Miss) {
 	for _, t := range n.recent {
 		add(&t, n.unscrapedTimeOf(&t).Within(n.remembered))
 	}
-	for _, t := range n.withoutZeros {
+	_, withoutZeros := n.Outage(n.node)
+	for _, t := range withoutZeros {
 		add(&t, n.down.Within(t.Period))
 	}
 	return all

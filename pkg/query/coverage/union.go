@@ -18,7 +18,7 @@ type Union struct {
 	// OfParts is set if the queries cover consecutive parts of one period.
 	OfParts bool
 
-	nodes                 map[string]bool
+	nodes                 nodeSet
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
 	gapPeriods            period.Set
@@ -43,8 +43,7 @@ func (s absenceSet) merged() []Absence { return Merge(slices.Collect(maps.Keys(s
 
 // Add adds a coverage. If its nodes are hidden, so are those of the union.
 func (u *Union) Add(c *Coverage) {
-	if u.nodes == nil {
-		u.nodes = make(map[string]bool, len(c.Nodes))
+	if u.missing == nil {
 		u.missing = map[string]Missing{}
 		u.behind = map[string]Missing{}
 		u.gaps = map[string]Missing{}
@@ -59,8 +58,9 @@ func (u *Union) Add(c *Coverage) {
 	u.fromCopies = max(u.fromCopies, c.FromCopies)
 	u.knownSince = max(u.knownSince, c.KnownSince)
 	u.provisional = u.provisional || c.Provisional
+	u.nodes.addAll(c.Nodes)
 	for _, l := range c.Lost {
-		u.nodes[l.Node] = true
+		u.nodes.add(l.Node)
 	}
 	u.lost.add(c.Lost)
 	if len(c.GapPeriods) > 0 {
@@ -68,27 +68,27 @@ func (u *Union) Add(c *Coverage) {
 	}
 	u.unwatched.add(c.Unwatched)
 	u.uncollected.add(c.Uncollected)
-	for _, node := range c.Nodes {
-		u.nodes[node] = true
-	}
 	for _, m := range c.Missing {
 		m.Partly = m.Partly || u.OfParts
 		if m.Outcome != Stale || m.Age > u.Tolerance {
-			u.nodes[m.Node], u.missing[m.Node] = true, m
+			u.nodes.add(m.Node)
+			u.missing[m.Node] = m
 		}
 	}
 	for _, m := range c.Behind {
-		u.nodes[m.Node], u.behind[m.Node] = true, m
+		u.nodes.add(m.Node)
+		u.behind[m.Node] = m
 	}
 	for _, m := range c.Gaps {
-		u.nodes[m.Node], u.gaps[m.Node] = true, m
+		u.nodes.add(m.Node)
+		u.gaps[m.Node] = m
 	}
 }
 
 // Clone returns a union that is not affected by later additions to u.
 func (u *Union) Clone() Union {
 	c := *u
-	c.nodes = maps.Clone(u.nodes)
+	c.nodes = u.nodes.clone()
 	c.missing = maps.Clone(u.missing)
 	c.behind = maps.Clone(u.behind)
 	c.gaps = maps.Clone(u.gaps)
@@ -101,10 +101,10 @@ func (u *Union) Clone() Union {
 // Bytes estimates the memory of the union.
 func (u *Union) Bytes() int64 {
 	// Bytes for each entry, including the spare room of the maps.
-	const nodeBytes, missingBytes, absenceBytes = 64, 320, 416
+	const missingBytes, absenceBytes = 320, 416
 	missing := len(u.missing) + len(u.behind) + len(u.gaps)
 	absences := len(u.lost) + len(u.unwatched) + len(u.uncollected)
-	return int64(len(u.nodes)*nodeBytes + missing*missingBytes + absences*absenceBytes)
+	return int64(u.nodes.bytes() + missing*missingBytes + absences*absenceBytes)
 }
 
 // Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
@@ -121,9 +121,9 @@ func (u *Union) Coverage() Coverage {
 		}
 		return all
 	}
-	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
+	nodes := u.nodes.sorted()
+	c := Coverage{Expected: max(u.expected, len(nodes)), Nodes: nodes, Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered = c.Expected - len(c.Missing)
-	c.Nodes = slices.Collect(maps.Keys(u.nodes))
 	if len(u.gapPeriods) > 0 {
 		c.AddGapPeriods(u.gapPeriods...)
 	}

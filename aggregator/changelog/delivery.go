@@ -3,6 +3,7 @@ package changelog
 import (
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -88,6 +89,20 @@ func (r *Recorder) nodesListed() bool {
 	defer r.mu.RUnlock()
 	pods, nodes := r.kinds[state.KindPod], r.kinds[state.KindNode]
 	return !nodes.pending() || pods.since != 0 && time.Now().Unix() >= pods.since+nodesPatience
+}
+
+// IsDelivered reports whether the agent of a node has confirmed all its changes, and memory has its pods throughout a period.
+func (r *Recorder) IsDelivered(node string, p period.Period) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := r.nodes[node]
+	if l == nil || l.delivery.behind() {
+		return false
+	}
+	// The agent reads its log at its last watched second, so the watches must not have failed since then.
+	watched := r.nodesWatched(timeless(nil).Kinds)
+	sinceUpdate := period.Period{From: min(p.From, l.delivery.confirmed.until-1), To: p.To}
+	return p.From >= l.floor && watched.Contains(period.Set{sinceUpdate})
 }
 
 // withDelivery calls do with the delivery of a node, if the node has a log.

@@ -22,6 +22,13 @@ func (p *plan) coverage() coverage.Coverage {
 // report adds a node period of the node to a coverage, after the run. The node is not counted if it did
 // not exist in that period, unless the query names it. whole reports whether it existed, and is not missing.
 func (r *nodeQuery) report(c *coverage.Coverage, t NodePeriod) (counted, whole bool) {
+	if r.steady {
+		c.Expected++
+		c.Asked++
+		c.Answered++
+		c.Nodes = append(c.Nodes, r.node)
+		return true, true
+	}
 	p := t.period()
 	early := r.precedesNode(t)
 	if early {
@@ -93,6 +100,17 @@ func (r *nodeQuery) report(c *coverage.Coverage, t NodePeriod) (counted, whole b
 	}
 	c.Missing = append(c.Missing, m)
 	return true, false
+}
+
+// isSteady returns the value of [nodeQuery.steady] after a response. A round then need not derive the same coverage
+// for each of its operations.
+func (r *nodeQuery) isSteady() bool {
+	isOwn := len(r.pieces) == 1 && !r.fromCopy() && r.probe == ""
+	hasAgent := len(r.unkept) == 0 && (r.direct == nil || !r.direct.Reads(r.node))
+	if !isOwn || !hasAgent || r.ahead != 0 {
+		return false
+	}
+	return r.replicas.IsSteady(r.period) && r.replicas.Served(r.pieces).Contains(period.Set{r.period})
 }
 
 // precedesNode reports whether the node existed only in the slots that a node period reads ahead.

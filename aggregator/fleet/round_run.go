@@ -121,6 +121,7 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	if len(req.Operations) == 0 {
 		return nil
 	}
+	req.HasWholeLog = r.fleet.hasWholeLog(from.node, req)
 	if r.checker != nil && req.ReadsScraped() {
 		outage, omitted := r.checker.Outage(&from.replicas)
 		if len(omitted) > 0 {
@@ -142,6 +143,7 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	}
 	reply.Ended = req.Ended
 	from.merged = true
+	from.steady = from.isSteady()
 	r.count(indexes, reply.Deferred)
 	d := delivery{reply: seriesReply{SeriesReply: &reply}}
 	for _, t := range tasks {

@@ -47,6 +47,8 @@ type nodeQuery struct {
 	ahead time.Duration
 	// timeless is set if the result does not depend on the node's clock.
 	timeless bool
+	// steady is set if the node's own agent has delivered, and the node has had no incident in the whole period.
+	steady bool
 	// merged is set by an operation once it has passed on data that it cannot take back. No other
 	// replica is tried then, because that data would count twice.
 	merged      bool
@@ -202,6 +204,7 @@ func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 		r.fail(agent, *result)
 	}
 	r.pieces, r.also = nil, nil
+	r.steady = false
 	return r.abandoned == nil
 }
 

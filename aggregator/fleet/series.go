@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -136,6 +137,20 @@ func (r *nodeQuery) newRequest(operations int) *eval.Request {
 	}
 }
 
+// hasWholeLog returns the value of [eval.Request.HasWholeLog] for a request to a node.
+func (f *Fleet) hasWholeLog(node string, r *eval.Request) bool {
+	var steps period.Period
+	for i := range r.Operations {
+		o := &r.Operations[i]
+		if o.Ratio == nil || o.Ratio.States == nil {
+			continue
+		}
+		step := period.Period{From: o.Start / 1000, To: o.Start/1000 + 1}
+		steps = span(cmp.Or(steps, step), step)
+	}
+	return !steps.Empty() && f.Recorder != nil && f.Recorder.IsDelivered(node, steps)
+}
+
 func (r *seriesRun) encode() (err error) {
 	for _, o := range r.operations {
 		o.encoded, err = json.Marshal(o.sent)
@@ -209,6 +224,7 @@ func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks
 	for _, t := range tasks {
 		indexes[t.operation] = r.operations[t.operation].appendTo(req)
 	}
+	req.HasWholeLog = r.fleet.hasWholeLog(from.node, req)
 	if r.checker != nil && req.ReadsScraped() {
 		req.Outage, _ = r.checker.Outage(&from.replicas)
 	}

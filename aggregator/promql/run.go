@@ -20,9 +20,9 @@ func (e *evaluation) preparePlans(ctx context.Context) {
 			one := &pushdown{Pushdown: p.Pushdown, memory: e.newSet()}
 			e.pushdowns[p.Pushdown] = one
 			pushdowns = append(pushdowns, one)
-		case p.Side != nil: // A left side precedes its right side.
-			one := &side{Side: p.Side, left: e.sides[p.Side.Left]}
-			one.evaluated = once(ctx, func() error { return one.evaluate(ctx, e.querier, p.Steps) })
+		case p.Side != nil:
+			one := &side{Side: p.Side}
+			one.evaluated = once(ctx, func() error { return one.evaluate(ctx, e, p.Steps) })
 			e.sides[p.Side] = one
 		}
 	}

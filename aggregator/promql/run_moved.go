@@ -34,6 +34,23 @@ type repair struct {
 	searches, shards uint64
 }
 
+// repeatMovedOperands computes the operands of scraped ratios again, without their [eval.Ratio], if a series of any has moved. A node
+// may have omitted its counterpart because of a part of that series.
+func (q *querier) repeatMovedOperands(ctx context.Context, all []*pushdown) error {
+	operands := slices.DeleteFunc(slices.Clone(all), func(p *pushdown) bool { return p.Op.Ratio == nil || !p.Op.Scraped })
+	hasMoved := func(p *pushdown) bool { return slices.ContainsFunc(p.parts, (*part).hasMoved) }
+	if !slices.ContainsFunc(operands, hasMoved) {
+		return nil
+	}
+	for _, p := range operands {
+		p.release()
+		p.parts = nil
+		p.Op.Ratio = nil
+		p.split(q)
+	}
+	return q.runRequests(ctx, requestsOf(operands))
+}
+
 // repairMoved replaces the parts in which a series may have moved between nodes.
 func (p *pushdown) repairMoved(ctx context.Context, q *querier) error {
 	r := repair{q: q}

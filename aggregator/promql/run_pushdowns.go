@@ -83,6 +83,9 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 	if err := q.runRequests(ctx, requestsOf(uncached)); err != nil {
 		return err
 	}
+	if err := q.repeatMovedOperands(ctx, uncached); err != nil {
+		return err
+	}
 	for _, p := range uncached {
 		if err := p.repairMoved(ctx, q); err != nil {
 			return err

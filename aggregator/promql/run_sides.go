@@ -12,8 +12,6 @@ import (
 // A side is a [plan.Side] with its result.
 type side struct {
 	*plan.Side
-	// left is the left side, if this is the right one.
-	left *side
 	// evaluated waits for the parts, of which a left side has one. Its first call computes them.
 	evaluated func() error
 	parts     []sidePart
@@ -46,13 +44,13 @@ func (p *side) fetch(q *querier, at seriesset.Steps, set *seriesset.Set) error {
 }
 
 // evaluate sets the parts of the side.
-func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) error {
-	parts, err := p.planParts(q)
+func (p *side) evaluate(ctx context.Context, e *evaluation, at seriesset.Steps) error {
+	parts, err := p.planParts(e)
 	if err != nil {
 		return err
 	}
 	for _, part := range parts {
-		result, err := q.evaluateAt(ctx, part.Text, at)
+		result, err := e.querier.evaluateAt(ctx, part.Text, at)
 		if err != nil {
 			return err
 		}
@@ -62,13 +60,24 @@ func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) err
 }
 
 // planParts returns the expressions to evaluate. There are none if no series of the side is needed.
-func (p *side) planParts(q *querier) ([]plan.Part, error) {
-	if p.left == nil {
+func (p *side) planParts(e *evaluation) ([]plan.Part, error) {
+	var found promql.Vector
+	switch {
+	case p.Left != nil:
+		left := e.sides[p.Left]
+		if err := left.evaluated(); err != nil {
+			return nil, err
+		}
+		found, _ = left.parts[0].result.Value.(promql.Vector)
+	case p.Dividend != nil:
+		if err := e.awaitPushdowns(); err != nil {
+			return nil, err
+		}
+		for series := range e.pushdowns[p.Dividend].groups {
+			found = append(found, promql.Sample{Metric: series})
+		}
+	default:
 		return []plan.Part{{Text: p.Text}}, nil
 	}
-	if err := p.left.evaluated(); err != nil {
-		return nil, err
-	}
-	found, _ := p.left.parts[0].result.Value.(promql.Vector)
-	return p.Narrowed(q.parser, found)
+	return p.Narrowed(e.querier.parser, found)
 }

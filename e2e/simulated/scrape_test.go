@@ -133,6 +133,7 @@ func TestScrapedSeriesMovesBetweenNodes(t *testing.T) {
 		c.wantValue(`sum(quantile_over_time(0.1, connections[8m]))`, 590, "10")
 		c.wantValue(`quantile_over_time(0.9, connections[8m])`, 590, "30")
 		c.wantValue(`min_over_time(connections[8m]) > 20`, 590, "")
+		c.wantValue(`connections / min_over_time(connections[8m]) > 2`, 590, "3") // It is 1 on node-2 alone.
 		c.wantValue(`max_over_time(connections[8m]) - min_over_time(connections[8m])`, 590, "20")
 	})
 }

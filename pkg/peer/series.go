@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -73,6 +74,11 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 	}
 	if p.cfg.Series != nil {
 		n.Sources = p.cfg.Series(s.node)
+	}
+	if p.cfg.Changes != nil {
+		n.ReadLog = func(f *state.Filter) (state.Log, error) {
+			return p.cfg.Changes.Read(ctx, s.node, f, state.Update{}, n.Progress)
+		}
 	}
 	if filter := req.LogFilter(); filter != nil {
 		log, err := p.cfg.Changes.Read(ctx, s.node, filter, req.Tail, n.Progress)

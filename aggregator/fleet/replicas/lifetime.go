@@ -100,6 +100,15 @@ func (n *Node) Existed(p period.Period) bool {
 	return hasEarlierSamples || len(n.Unsampled(p)) > 0
 }
 
+// IsSteady reports whether an expected node has sampled throughout p, with a right clock, and none of that has expired. The same then
+// holds for each part of p.
+func (n *Node) IsSteady(p period.Period) bool {
+	if !n.expected || n.opaque() {
+		return false
+	}
+	return n.Needed(p).Contains(period.Set{p}) && len(n.Expired(p))+len(n.Skewed(p)) == 0
+}
+
 // whileListed returns the gaps without the time between two Nodes of this name. The first Node ends with its last
 // sample, as it did before its name was reused. The start of the second counts only if it exceeds [startDelay].
 func (n *Node) whileListed(gaps []query.Gap, resolution time.Duration) []query.Gap {

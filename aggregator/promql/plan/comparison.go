@@ -15,6 +15,9 @@ func (p *planner) planComparison(x *parser.BinaryExpr, at seriesset.Steps) parse
 	if c.Op == "" || c.Bool {
 		return nil
 	}
+	if p.planRatio(compared, c, at) {
+		return x
+	}
 	a, ok := syntax.Unwrap(compared).(*parser.AggregateExpr)
 	if !ok {
 		if plan := p.planSeries(x, at); plan != nil {

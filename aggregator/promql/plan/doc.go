@@ -7,6 +7,7 @@
 //	series.go      a function of each series
 //	top.go         topk and bottomk
 //	comparison.go  a comparison with a number, which lets nodes omit series and groups
+//	ratio.go       a compared quotient, which lets nodes omit groups of both operands
 //	workloads.go   the join with workloads
 //	objects.go     an aggregation of series about Kubernetes objects
 //	sides.go       a filter whose result narrows the other side of its operator

@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
@@ -30,7 +31,7 @@ func (p *planner) planSeries(e parser.Expr, at seriesset.Steps) *Plan {
 		return found
 	}
 	op := &found.Pushdown.Op
-	if newest && op.Summary && catalog.SnapshotHas(summary.FamilyOf(op.Matchers.Required(model.NameLabel)).Metric, op.End, p.Resolution) {
+	if newest && p.snapshotHas(op) {
 		return nil
 	}
 	slots := (at.End - at.Start + max(op.Window, op.Lookback).Milliseconds()) / p.Resolution.Milliseconds()
@@ -38,6 +39,11 @@ func (p *planner) planSeries(e parser.Expr, at seriesset.Steps) *Plan {
 		return nil
 	}
 	return found
+}
+
+// snapshotHas reports whether the snapshot has the samples of an operation's last step, so that they need no request.
+func (p *planner) snapshotHas(op *eval.Operation) bool {
+	return op.Summary && catalog.SnapshotHas(summary.FamilyOf(op.Matchers.Required(model.NameLabel)).Metric, op.End, p.Resolution)
 }
 
 // planEach returns a plan in which each series of e is a group with the labels of that series, or

@@ -32,7 +32,9 @@ var narrowingLabels = []string{"namespace", "pod", "node", "instance"}
 type Side struct {
 	Text string
 	// Left is set for the right side, which is evaluated only for the series of the left side.
-	Left     *Side
+	Left *Side
+	// Dividend replaces Left if nodes filter the left side by its quotient with this side.
+	Dividend *Pushdown
 	matching *parser.VectorMatching
 }
 

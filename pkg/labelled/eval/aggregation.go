@@ -114,10 +114,9 @@ type aggregation struct {
 func newAggregation(o *Operation, yield func(*Group) error) *aggregation {
 	a := &aggregation{
 		Operation: o, yield: yield, partsBy: o.grouping(), byKey: map[string]*Group{},
-		complete: true, top: newRanking(o), series: newGroup(o), finished: map[string]bool{},
+		complete: o.keepsGroupsWhole(), top: newRanking(o), series: newGroup(o), finished: map[string]bool{},
 	}
 	if !o.Scope.AllNamespaces { // The aggregator checks the namespace of each record.
-		a.complete = a.partsBy.keeps(model.NamespaceLabel) || len(o.Scope.listed()) <= 1
 		a.partsBy = a.partsBy.keeping(model.NamespaceLabel)
 	}
 	a.maxGroups = min(maxHeldGroups, maxHeldValues/(len(a.series.Values)+len(a.series.Counts)))
@@ -128,6 +127,12 @@ func newAggregation(o *Operation, yield func(*Group) error) *aggregation {
 		a.plain = make([]float64, o.Steps())
 	}
 	return a
+}
+
+// keepsGroupsWhole reports whether no group is divided by namespace for the check of the scope.
+func (o *Operation) keepsGroupsWhole() bool {
+	hasSeveralNamespaces := !o.Scope.AllNamespaces && len(o.Scope.listed()) > 1
+	return !hasSeveralNamespaces || o.grouping().keeps(model.NamespaceLabel)
 }
 
 func (a *aggregation) addSeries(s *labelled.Series) error {

@@ -23,6 +23,8 @@ type Node struct {
 	Summary summary.History
 	// Log is the part of the node's change log that [Request.LogFilter] selects.
 	Log state.Log
+	// ReadLog, if not nil, reads the node's stored change log for [Ratio.States].
+	ReadLog func(*state.Filter) (state.Log, error)
 	// Resolution is the node's current sampling interval. Stored series may have had others.
 	Resolution time.Duration
 	// Sampled is the time for which the node has samples of the kubelet's summary. Only there does the
@@ -72,12 +74,13 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if r.Shared {
 		run = newSharing(n).runOperation
 	}
+	ratios := newRatioFilter(n, r, yield)
 	for i := range r.Operations {
-		if err := run(ctx, r, i, &report, func(record []byte) error { return yield(i, record) }); err != nil {
+		if err := run(ctx, r, i, &report, func(record []byte) error { return ratios.add(i, record) }); err != nil {
 			return Report{}, err
 		}
 	}
-	return report, nil
+	return report, ratios.flush()
 }
 
 // runOperation runs the operation with the index i, and adds to the report.

@@ -99,6 +99,8 @@ type Operation struct {
 	// Top, if positive, lets nodes and the merger omit a group's values at the steps at which it is not among
 	// the Top largest. A negative value selects the smallest. No group may span nodes.
 	Top int `json:"top,omitempty"`
+	// Ratio, if not nil, lets nodes omit further groups.
+	Ratio *Ratio `json:"ratio,omitempty"`
 
 	// Optional keeps the time in which a source was not enabled out of the coverage.
 	Optional bool `json:"-"`

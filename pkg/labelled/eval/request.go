@@ -50,6 +50,9 @@ type Request struct {
 	Vacancies period.Set `json:"vacancies,omitempty"`
 	// Outage applies to the operations with [Operation.Checked].
 	Outage Outage `json:"outage,omitzero"`
+	// HasWholeLog is set if the node's own agent has confirmed all its changes, and pods were watched at the step of each
+	// operation with [Ratio.States].
+	HasWholeLog bool `json:"hasWholeLog,omitempty"`
 	// Tail has the changes that the node's log may lack, for a join. It must not be filtered by time.
 	Tail state.Update `json:"tail,omitzero"`
 }

@@ -155,6 +155,7 @@ func (o *Operation) Split(limit int) (sent Operation, f Filter) {
 			sent.Grouping = sent.grouping().keeping(label).names
 		}
 		sent.Top = 0
+		sent.Ratio = nil
 		sent.Having = aggregate.Comparison{}
 	}
 	return sent, f

@@ -2,10 +2,12 @@ package alert
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -34,6 +36,8 @@ type checkedSelector struct {
 	// next is the earliest time of the next check, and pause the time since the last one.
 	next  time.Time
 	pause time.Duration
+	// progress is set while a check takes its steps in the batches of the rules.
+	progress *mismatch.Progress
 }
 
 // checkedSelectorsOf returns the selectors that are worth checking. It omits a selector of Rollcall's own metrics
@@ -69,9 +73,18 @@ func keepChecks(selectors, earlier []*checkedSelector) {
 	}
 }
 
-// check updates the hint and the time of the next check. A check that fails keeps the hint.
+// check runs a whole check, with requests of its own.
 func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) {
 	found, err := c.Mismatch(ctx, s.matchers, s.namespace, at)
+	s.finish(found, err, at)
+}
+
+// isSettled reports whether the selector's first checks are over. Later ones are not urgent, and share the requests of the rules.
+func (s *checkedSelector) isSettled() bool { return s.pause >= maxHintPause }
+
+// finish updates the hint and the time of the next check. A check that fails keeps the hint.
+func (s *checkedSelector) finish(found mismatch.Finding, err error, at time.Time) {
+	s.progress = nil
 	if err == nil {
 		s.found = found
 	}
@@ -102,7 +115,7 @@ func (n *needs) explains(metric string) bool {
 	})
 }
 
-// checkSelectors checks the selectors of the working rules that have waited longest. Their hints appear with the next evaluation.
+// checkSelectors checks the unsettled selectors of the working rules that have waited longest. Their hints appear with the next evaluation.
 func (m *Manager) checkSelectors(ctx context.Context, now time.Time) {
 	if now.Before(m.nextCheck) {
 		return
@@ -110,19 +123,34 @@ func (m *Manager) checkSelectors(ctx context.Context, now time.Time) {
 	m.nextCheck = now.Truncate(checkEvery).Add(checkEvery)
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	checks := 0
-	ofNamespace := map[string]int{}
-	for _, due := range m.dueSelectors(now) {
-		if ctx.Err() != nil || checks == maxChecks {
+	for _, due := range m.dueSelectors(now, false) {
+		if ctx.Err() != nil {
 			return
 		}
-		if due.namespace != "" && ofNamespace[due.namespace] == maxNamespaceChecks {
-			continue
-		}
-		checks++
-		ofNamespace[due.namespace]++
 		due.next = now.Add(maxCheckPause) // in case of a panic, which the guard logs
 		_ = m.guard(due.rule, func() { due.check(ctx, m.env.Evaluator, now) })
+	}
+}
+
+// settledChecks is the [Companion] that checks the settled selectors of a manager.
+type settledChecks struct{ manager *Manager }
+
+// Due implements [Companion].
+func (c settledChecks) Due(at time.Time) (queries []promql.Query, accept func([]promql.BatchResult)) {
+	now := time.Now()
+	all := c.manager.dueSelectors(now, true)
+	for _, s := range all {
+		if s.progress == nil {
+			s.progress = &mismatch.Progress{Matchers: s.matchers}
+		}
+		queries = append(queries, promql.Query{Check: s.progress, Namespace: s.namespace, Time: at})
+	}
+	return queries, func(results []promql.BatchResult) {
+		for i, s := range all {
+			if !errors.Is(results[i].Err, mismatch.ErrUnfinished) {
+				s.finish(queries[i].Check.Finding, results[i].Err, now)
+			}
+		}
 	}
 }
 
@@ -132,8 +160,8 @@ type dueSelector struct {
 	rule *tracker
 }
 
-// dueSelectors returns the selectors to check, longest wait first.
-func (m *Manager) dueSelectors(now time.Time) (all []dueSelector) {
+// dueSelectors returns the settled or the unsettled selectors to check, longest wait first, within the limits.
+func (m *Manager) dueSelectors(now time.Time, settled bool) (all []dueSelector) {
 	for _, g := range m.groups {
 		for _, r := range g.rules {
 			if r.needs == nil || r.status.Health != OK {
@@ -143,14 +171,19 @@ func (m *Manager) dueSelectors(now time.Time) (all []dueSelector) {
 				if s.next.IsZero() { // A namespace that keeps editing its rules must not get ahead of the others.
 					s.next = now
 				}
-				if !now.Before(s.next) {
+				if !now.Before(s.next) && s.isSettled() == settled {
 					all = append(all, dueSelector{s, &r.tracker})
 				}
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b dueSelector) int { return a.next.Compare(b.next) })
-	return all
+	ofNamespace := map[string]int{}
+	all = slices.DeleteFunc(all, func(s dueSelector) bool {
+		ofNamespace[s.namespace]++
+		return s.namespace != "" && ofNamespace[s.namespace] > maxNamespaceChecks
+	})
+	return all[:min(len(all), maxChecks)]
 }
 
 // checkSelectors checks the selectors of a replayed rule, as far as the replay has time left for that.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -27,9 +28,11 @@ type Query struct {
 	Unconfined bool
 	// NoMachines is as in [Options].
 	NoMachines bool
+	// Check, if not nil, replaces Text. The query is then one step of [Evaluator.Mismatch], and has no Result.
+	Check *mismatch.Progress
 }
 
-// A BatchResult is the outcome of a [Query]. Exactly one of its fields is set.
+// A BatchResult is the outcome of a [Query]. At most one of its fields is set.
 type BatchResult struct {
 	// Result may be shared by equal queries, so the caller must not modify it. It has no statistics.
 	Result *Result
@@ -53,6 +56,10 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 		outcomes[q] = outcome
 		scheduled := batch.Query{Run: func(ctx context.Context) {
 			outcome.Err = obs.Guard(e.log, func() (err error) {
+				if q.Check != nil {
+					q.Check.Finding, err = e.findMismatch(ctx, q.Check.Matchers, q.Namespace, q.Time, q.Check)
+					return err
+				}
 				outcome.Result, err = e.evaluateInBatch(ctx, q, rules)
 				return err
 			})

@@ -25,7 +25,12 @@ const mismatchWindow = 10 * time.Minute
 var errIncompleteListing = errors.New("the list of labels may be incomplete")
 
 // Mismatch runs [mismatch.Check] and [mismatch.CheckName] on the series shortly before a time. namespace is like [Query.Namespace].
-func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (found mismatch.Finding, err error) {
+func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time) (mismatch.Finding, error) {
+	return e.findMismatch(ctx, ms, namespace, at, nil)
+}
+
+// findMismatch implements [Evaluator.Mismatch]. In a batch, it continues a check.
+func (e *Evaluator) findMismatch(ctx context.Context, ms model.Matchers, namespace string, at time.Time, check *mismatch.Progress) (found mismatch.Finding, err error) {
 	own := *e
 	if namespace != "" {
 		own.cfg.MaxSamples = max(1, e.cfg.MaxSamples/namespacePart)
@@ -34,22 +39,29 @@ func (e *Evaluator) Mismatch(ctx context.Context, ms model.Matchers, namespace s
 		}
 	}
 	opts := Options{Timeout: e.cfg.Timeout, MinShare: AnyShare, Recordings: e.Recordings().For(namespace)}
+	if check != nil {
+		opts.Timeout = e.maxTimeout()
+		opts.inBatch = true
+	}
 	err = own.Do(ctx, opts, func(ctx context.Context, s *Session) (err error) {
-		found, err = s.mismatch(ctx, ms, at)
+		var lister mismatch.Lister = periodLister{s, Period{at.Add(-mismatchWindow).UnixMilli(), at.UnixMilli()}}
+		if check != nil {
+			lister = check.Step(lister)
+		}
+		found, err = s.mismatch(ctx, ms, lister)
 		return err
 	})
 	return found, err
 }
 
 // mismatch checks the labels of a selector, and then the name of a metric that targets may supply.
-func (s *Session) mismatch(ctx context.Context, ms model.Matchers, at time.Time) (mismatch.Finding, error) {
+func (s *Session) mismatch(ctx context.Context, ms model.Matchers, lister mismatch.Lister) (mismatch.Finding, error) {
 	name := ms.Required(model.NameLabel)
 	if recording.IsRuleName(name) && slices.Contains(s.evaluator.resolver.Recordings.Names(), name) {
 		return mismatch.Finding{IsRecorded: true}, nil
 	}
 	if mismatch.Applies(ms) {
-		recent := Period{at.Add(-mismatchWindow).UnixMilli(), at.UnixMilli()}
-		found, err := mismatch.Check(ctx, periodLister{s, recent}, ms)
+		found, err := mismatch.Check(ctx, lister, ms)
 		isDecided := found.Matches || found.Hint != ""
 		if err != nil || isDecided {
 			return found, err

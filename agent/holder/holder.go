@@ -29,7 +29,7 @@ import (
 
 const (
 	// Capabilities are those of an agent that serves [Holder.Handler].
-	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped
+	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped | roster.CanAbridge
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
@@ -166,7 +166,9 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 	forAggregators.HandleFunc("GET "+copies.ClusterPath, h.readCluster)
 	forAggregators.HandleFunc("POST "+copies.ClusterPath, h.writeCluster)
 	forAggregators.HandleFunc("POST "+copies.ClusterDeletePath, h.deleteCluster)
+	var confirm func(targets.Update) targets.Reply
 	if h.scraper != nil {
+		confirm = h.scraper.Apply
 		scraping := h.scraper.Handler()
 		forAggregators.Handle(targets.Path, scraping)
 		forAggregators.Handle(targets.CatalogPath, scraping)
@@ -177,6 +179,8 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 		Copy:    func(node string) (peer.Copy, bool) { return h.store.History(node) },
 		Changes: h.changes,
 		Series:  h.series.Reader,
+		Report:  h.Report,
+		Confirm: confirm,
 	}, h.History(), debug, h.log, h.reg))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

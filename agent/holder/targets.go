@@ -14,6 +14,8 @@ import (
 type Scraper interface {
 	// Handler serves aggregators.
 	Handler() http.Handler
+	// Apply applies an aggregator's update. It does not wait for the disk.
+	Apply(targets.Update) targets.Reply
 	// Handover returns the state for the node's next agent, which passes it to Inherit.
 	Handover() targets.Handover
 	Inherit(targets.Handover)

@@ -36,3 +36,5 @@ func TestTargetsGoOnlyToTheNextAgent(t *testing.T) {
 }
 
 func (*fakeScraper) LargestNamespace() string { return "" }
+
+func (*fakeScraper) Apply(targets.Update) targets.Reply { return targets.Reply{} }

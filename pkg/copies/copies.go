@@ -68,6 +68,8 @@ type Report struct {
 	Time int64 `json:"time,omitempty"`
 	// Copies is sorted by node.
 	Copies []Copy `json:"copies,omitempty"`
+	// Abridged is set if the copies lack their grants and namespaces; see [Report.Abridge].
+	Abridged bool `json:"abridged,omitempty"`
 	// Cluster lists the files of the cluster log. It is nil if the agent cannot store them.
 	Cluster []ClusterFile `json:"cluster,omitzero"`
 	// Budget is the disk space for copies, in bytes. It is 0 if the agent cannot store any.

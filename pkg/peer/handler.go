@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -20,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -65,6 +67,7 @@ type server struct {
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
 	rollups             *eval.RollupCache
+	standing            *eval.Store
 	short, medium, long queue
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds
@@ -92,6 +95,9 @@ type Config struct {
 	// Series returns the labelled series of the own node or of a node in Copy, or nil if there are none.
 	// The agent then announces [roster.CanServeSeries]. It may be nil.
 	Series func(node string) labelled.Reader
+	// Report and Confirm serve [Attachments]. The newest values wait for them, so they must not wait for the disk. Both may be nil.
+	Report  func() copies.Report
+	Confirm func(targets.Update) targets.Reply
 }
 
 // Handler returns the handler of the peer API, which package wire defines. It does not
@@ -139,7 +145,7 @@ func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 
 func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 	return &server{
-		rollups: eval.NewRollupCache(), cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
+		rollups: eval.NewRollupCache(), standing: eval.NewStore(eval.AgentsKeep), cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
 		short:   queue{turns: make(chan struct{}, shortTurns)},
 		medium:  queue{turns: make(chan struct{}, mediumTurns)},
 		long:    queue{turns: make(chan struct{}, longTurns)},
@@ -152,14 +158,11 @@ var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 	"GET " + wire.ChunksPath: func(p *server, w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, wire.ParseQuery, periodOfQuery, (*source).chunks)
 	},
-	"GET " + wire.LatestPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, wire.ParseLatest, nil, func(s *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
-			return p.latest(ctx, s, out, q)
-		})
-	},
 	"GET " + sum.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, sum.ParseQuery, periodOfQuery, (*source).sums)
 	},
+	"GET " + wire.LatestPath:    (*server).serveLatest,
+	"POST " + wire.LatestPath:   (*server).serveLatest,
 	"POST " + states.UpdatePath: (*server).update,
 	"POST " + states.QueryPath:  (*server).states,
 	"POST " + eval.Path:         (*server).series,
@@ -208,6 +211,7 @@ func (p *server) reject(w http.ResponseWriter, err error) {
 func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(context.Context, *wire.Writer) (known bool, err error)) {
 	began := time.Now()
 	w.Header().Set("Content-Type", wire.ContentType)
+	w.Header()["Date"] = nil // The first frame has the time.
 	if s.queue != nil {
 		w = impatient{w}
 	}

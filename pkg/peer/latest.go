@@ -53,17 +53,9 @@ func (p *server) latest(ctx context.Context, s *source, out *wire.Writer, q wire
 	if slot < q.To {
 		out.Silent(p.cfg.KubeletFailure.Until(q.To))
 	}
-	b := chunk.Builder{Without: model.Extended}
-	var coded []byte
-	for i := range groups {
-		if !Build(&b, slot, p.cfg.Resolution, &groups[i]) {
-			continue
-		}
-		coded = b.AppendChunk(coded[:0])
-		if out.Chunk(coded) != nil {
-			return known, wire.ErrBroken
-		}
-		known = true
+	known, err := p.writeScrape(out, slot, groups, q.Base)
+	if err != nil {
+		return known, err
 	}
 	if failed != nil {
 		return known, failed
@@ -71,7 +63,6 @@ func (p *server) latest(ctx context.Context, s *source, out *wire.Writer, q wire
 	// The list extends beyond To, because the next request may use the same Since. An
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
 	var names []model.PodRef
-	var err error
 	if q.Since == wire.SinceEver {
 		s.queue = &p.long
 		_, err = s.run(ctx, out, func(ctx context.Context) (_ bool, err error) {
@@ -182,12 +173,7 @@ func Named(groups []model.PodSamples, namespace, pod string) []model.PodSamples 
 // there is no scrape, slot is 0.
 func Newest(ctx context.Context, ring Ring, from, to int64) (slot int64, groups []model.PodSamples, failed error) {
 	if slot, scrape, ok := ring.Scrape(to); ok {
-		groups = scrape.Groups
-		if !slices.IsSortedFunc(groups, compareGroups) {
-			groups = slices.Clone(groups)
-			slices.SortFunc(groups, compareGroups)
-		}
-		return slot, groups, nil
+		return slot, sorted(scrape.Groups), nil
 	}
 	if r, ok := ring.(Restored); ok {
 		ring = r.Sampled

@@ -23,6 +23,10 @@ import (
 // series serves [eval.Path].
 func (p *server) series(w http.ResponseWriter, r *http.Request) {
 	node, req, err := p.parseSeries(w, r)
+	if errors.Is(err, eval.ErrUnknownID) {
+		http.Error(w, err.Error(), eval.StatusUnknownID)
+		return
+	}
 	if err != nil {
 		p.reject(w, fmt.Errorf("invalid query: %w", err))
 		return
@@ -47,7 +51,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 	if err != nil {
 		return "", nil, err
 	}
-	req, err := eval.ParseRequest(body)
+	req, err := p.standing.ParseRequest(body)
 	if err != nil {
 		return "", nil, err
 	}
@@ -99,6 +103,9 @@ func writeSeries(ctx context.Context, out *wire.Writer, n *eval.Node, req *eval.
 	})
 	if err != nil {
 		return err
+	}
+	if req.IsStanding() {
+		return out.Group(report.AppendCompact(frame[:0]))
 	}
 	encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
 	return out.Group(encoded)

@@ -105,6 +105,8 @@ type Reply struct {
 	Outdated bool `json:"outdated,omitempty"`
 	// Catalogs has the distinct catalogs of the targets that are scraped.
 	Catalogs []Catalog `json:"catalogs,omitempty"`
+	// Abridged is set if the reply lacks its catalogs; see [Reply.Abridge].
+	Abridged bool `json:"abridged,omitempty"`
 	Sightings
 }
 

@@ -148,6 +148,8 @@ type Latest struct {
 	// have no data for the node. Newer ones wait for the next slot, so that no aggregator is
 	// ahead of another.
 	Late bool
+	// Base may be nil. It needs roster.CanAbridge.
+	Base *Base
 }
 
 // SinceEver, as [Latest.Since], lists all pods for an aggregator that does not wait for the scrape. The list
@@ -159,6 +161,9 @@ func (l Latest) Values() url.Values {
 	v := url.Values{"to": {strconv.FormatInt(l.To, 10)}, "since": {strconv.FormatInt(l.Since, 10)}}
 	if l.Late {
 		v.Set("late", "true")
+	}
+	if l.Base != nil {
+		v.Set(BaseParam, l.Base.String())
 	}
 	return v
 }
@@ -173,6 +178,8 @@ func ParseLatest(v url.Values) (l Latest, err error) {
 			l.Since, err = strconv.ParseInt(value, 10, 64)
 		case "late":
 			l.Late, err = strconv.ParseBool(value)
+		case BaseParam:
+			l.Base, err = parseBase(value)
 		default:
 			err = errUnknown
 		}

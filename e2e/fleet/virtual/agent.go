@@ -69,11 +69,14 @@ func newAgent(c *Config, all histories, node int, log *slog.Logger) (*agent, err
 		held := &ledger{ring: a.ring, all: all, grants: map[string]copies.Grant{}}
 		cfg.Periods = a.ring.Periods
 		cfg.Copy = held.copyOf
+		cfg.Report = func() copies.Report { return held.apply(copies.Orders{}) }
 		mux.Handle(copies.Path, held)
 	}
 	if c.Sources {
 		cfg.Series = func(node string) labelled.Reader { return all[node].series }
-		newScraper(a.ring).register(mux)
+		scrapes := newScraper(a.ring)
+		scrapes.register(mux)
+		cfg.Confirm = scrapes.apply
 	}
 	mux.Handle("/", peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{}))
 	a.peer = mux

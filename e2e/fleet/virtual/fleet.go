@@ -79,7 +79,7 @@ func (f *Fleet) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord
+	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord|roster.CanAbridge
 	if f.cfg.Copies {
 		capabilities = holder.Capabilities
 	}

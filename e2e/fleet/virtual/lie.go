@@ -27,13 +27,26 @@ type lie struct {
 // tell answers with the truth, altered. What is no answer stays as it is.
 func (l lie) tell(truth http.Handler, w http.ResponseWriter, r *http.Request) {
 	answer := &kept{header: http.Header{}, status: http.StatusOK}
-	truth.ServeHTTP(answer, r)
+	truth.ServeHTTP(answer, forWholeChunks(r))
 	if answer.status != http.StatusOK || answer.header.Get("Content-Type") != wire.ContentType {
 		http.Error(w, answer.body.String(), answer.status)
 		return
 	}
 	w.Header().Set("Content-Type", wire.ContentType)
 	_ = l.rewrite(r, w, answer.body.Bytes()) // fails when the aggregator has gone away
+}
+
+// forWholeChunks removes the base and the attachments from a request for the newest values, so that the response has only chunks and pods.
+func forWholeChunks(r *http.Request) *http.Request {
+	q, err := wire.ParseLatest(r.URL.Query())
+	if r.URL.Path != wire.LatestPath || err != nil {
+		return r
+	}
+	q.Base = nil
+	plain := r.Clone(r.Context())
+	plain.Method = http.MethodGet
+	plain.URL.RawQuery = q.Values().Encode()
+	return plain
 }
 
 func (l lie) rewrite(r *http.Request, w http.ResponseWriter, answer []byte) error {

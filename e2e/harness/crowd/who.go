@@ -101,5 +101,8 @@ func encodeMeta(m *Member, leaving bool) []byte {
 	if more := byte(m.Capabilities >> 8); more != 0 {
 		b = append(b, 1, more)
 	}
+	if high := byte(m.Capabilities >> 16); high != 0 {
+		b = append(b, 2, 1, high)
+	}
 	return b
 }

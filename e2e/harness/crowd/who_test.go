@@ -14,7 +14,7 @@ import (
 // The crowd encodes the metadata itself, so a real roster must be able to decode it.
 func TestAnnouncesCapabilities(t *testing.T) {
 	who := strangers(1, 0)
-	who[0].Capabilities = roster.CanAggregate | roster.CanFilter | roster.CanServeSeries
+	who[0].Capabilities = roster.CanAggregate | roster.CanFilter | roster.CanServeSeries | roster.CanAbridge
 	c, err := Start(t.Context(), Config{Who: who, Label: "test", Timing: roster.LocalTiming()})
 	if err != nil {
 		t.Fatal(err)

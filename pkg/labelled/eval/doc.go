@@ -17,5 +17,5 @@
 //
 // The response is a stream of the frames of package wire. Each group frame holds a record, after the
 // index of its operation as a uvarint. The last one holds the report, in JSON. record.go has the format
-// of records.
+// of records. Rules send [Standing] operations by their IDs, and get the report in a compact form.
 package eval

@@ -2,7 +2,6 @@ package eval
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,8 +49,11 @@ type Report struct {
 	Origins map[int][]uint64 `json:"origins,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
 	Skipped []int `json:"skipped,omitempty"`
-	// Deferred has the indexes of the operations that need a request of their own; see [Request.Shared].
+	// Deferred has the indexes of the operations that need another request; see [Request.Shared].
 	Deferred []int `json:"deferred,omitempty"`
+	// Slow has the deferred operations that only lacked time. They may share another request; see [Request.Repeated]. Agents up to
+	// 9bb9f453 report none.
+	Slow []int `json:"slow,omitempty"`
 	// Scrapes is set if the node has applied [Operation.Checked].
 	Scrapes *Scrapes `json:"scrapes,omitempty"`
 }
@@ -82,7 +84,7 @@ func (o *Outcome) Bytes() int64 {
 
 // ParseReport decodes and validates a report from the network.
 func ParseReport(b []byte) (r Report, _ error) {
-	if err := json.Unmarshal(b, &r); err != nil {
+	if err := r.decode(b); err != nil {
 		return Report{}, fmt.Errorf("malformed report on its sources: %w", err)
 	}
 	valid := len(r.Collections) <= maxSources && r.Resolution >= 0 && r.Resolution <= maxInterval

@@ -20,7 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
-// Path is the route of the peer API to which a [Request] is posted, in JSON. It responds with status 409
+// Path is the route of the peer API to which a [Request] is posted, in JSON or with [Standing] operations. It responds with status 409
 // for [state.ErrGap].
 const Path = "/peer/v1/series"
 
@@ -39,9 +39,14 @@ type Request struct {
 	Operations []Operation `json:"operations"`
 	// Encoded, if not nil, has the JSON of each operation. A fan-out sends the same ones to thousands of nodes.
 	Encoded [][]byte `json:"-"`
+	// Standing, if not nil, has another encoding of each operation, for agents with roster.CanAbridge.
+	Standing []*Standing `json:"-"`
 	// Shared is set if the operations belong to several queries. The node then defers any that fails, or is slow or large.
 	// Agents up to ddd9cfb ignore it.
 	Shared bool `json:"shared,omitempty"`
+	// Repeated is set in a shared request whose operations were too slow for an earlier one. That many of its first operations then
+	// get more time. Agents up to 9bb9f453 ignore it.
+	Repeated int `json:"repeated,omitempty"`
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`
@@ -234,7 +239,7 @@ func ParseRequest(body []byte) (*Request, error) {
 		return nil, err
 	}
 	r := decoded.Request
-	p := operationParser{compiled: map[matcherText]*labels.Matcher{}}
+	p := newOperationParser()
 	for _, encoded := range operations {
 		o, err := p.parse(encoded)
 		if err != nil {
@@ -252,6 +257,10 @@ func ParseRequest(body []byte) (*Request, error) {
 type operationParser struct {
 	patterns patterns
 	compiled map[matcherText]*labels.Matcher
+}
+
+func newOperationParser() *operationParser {
+	return &operationParser{compiled: map[matcherText]*labels.Matcher{}}
 }
 
 // A selectionText is a selection whose matchers are not compiled yet.

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -20,15 +21,21 @@ const (
 	largeTime = 500 * time.Millisecond
 	// After sharedTime, no further operation starts.
 	sharedTime = 5 * time.Second
+	// repeatedTime replaces sharedTime for [Request.Repeated]. A repeated operation may take half of the time that is left, and the
+	// last one all of it.
+	repeatedTime = 10 * time.Second
 )
 
-var errTooLarge = errors.New("the operation is too large for a shared request")
+var (
+	errTooLarge = errors.New("the operation is too large for a shared request")
+	errTooSlow  = errors.New("the operation is too slow for a shared request")
+)
 
 // A sharing runs the operations of unrelated queries, so that none can fail or hold up the others.
 type sharing struct {
 	node     *Node
 	progress func() // of the request; may be nil
-	deadline time.Time
+	began    time.Time
 	left     int // bytes
 	// spent is the time that large operations have taken.
 	spent time.Duration
@@ -39,13 +46,16 @@ type sharing struct {
 }
 
 func newSharing(n *Node) *sharing {
-	return &sharing{node: n, progress: n.Progress, deadline: time.Now().Add(sharedTime), left: MaxSharedBytes}
+	return &sharing{node: n, progress: n.Progress, began: time.Now(), left: MaxSharedBytes}
 }
 
 // runOperation is like [Node.runOperation], but yields either all records or none. It then lists the operation as deferred.
 func (s *sharing) runOperation(ctx context.Context, r *Request, i int, report *Report, yield func(record []byte) error) error {
-	if s.collect(ctx, r, i, report) != nil {
+	if err := s.collect(ctx, r, i, report); err != nil {
 		report.Deferred = append(report.Deferred, i)
+		if errors.Is(err, errTooSlow) {
+			report.Slow = append(report.Slow, i)
+		}
 		delete(report.Origins, i)
 		return ctx.Err()
 	}
@@ -62,15 +72,35 @@ func (s *sharing) runOperation(ctx context.Context, r *Request, i int, report *R
 
 // collect sets the records of an operation, within the limits.
 func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report) error {
-	if time.Now().After(s.deadline) {
-		return errTooLarge
+	timeLeft := sharedTime - time.Since(s.began)
+	if r.Repeated > 0 {
+		timeLeft = repeatedTime - time.Since(s.began)
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	s.node.Progress = s.stepper(stop)
+	if timeLeft < 0 {
+		return errTooSlow
+	}
+	var isOverdue func() bool
+	switch {
+	case i >= r.Repeated:
+		isOverdue = s.limitLarge()
+	case i == r.Repeated-1:
+		isOverdue = limitTo(timeLeft)
+	default:
+		isOverdue = limitTo(timeLeft / 2)
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	s.node.Progress = func() {
+		if s.progress != nil {
+			s.progress()
+		}
+		if isOverdue() {
+			stop(errTooSlow)
+		}
+	}
 	s.records = s.records[:0]
 	s.ends = s.ends[:0]
-	return s.node.runOperation(labelled.WithProgress(ctx, s.node.Progress), r, i, report, func(record []byte) error {
+	err := s.node.runOperation(labelled.WithProgress(ctx, s.node.Progress), r, i, report, func(record []byte) error {
 		if len(s.records)+len(record) > min(s.left, maxOperationBytes) {
 			return errTooLarge
 		}
@@ -78,27 +108,32 @@ func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report
 		s.ends = append(s.ends, len(s.records))
 		return nil
 	})
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
 }
 
-// stepper returns a function that counts the steps of an operation, and calls stop when its time is up.
-func (s *sharing) stepper(stop func()) func() {
+// limitTo returns a function that reports whether some time has passed.
+func limitTo(limit time.Duration) (isOverdue func() bool) {
+	began := time.Now()
+	return func() bool { return time.Since(began) > limit }
+}
+
+// limitLarge returns a function that counts the steps of an operation, and reports whether the time of large operations is up.
+func (s *sharing) limitLarge() (isOverdue func() bool) {
 	steps := 0
 	began := time.Now()
 	var last time.Time // of a step since the operation is large
-	return func() {
-		if s.progress != nil {
-			s.progress()
-		}
+	return func() bool {
 		steps++
 		if steps < largeSteps && time.Since(began) < largeAfter {
-			return
+			return false
 		}
 		if !last.IsZero() {
 			s.spent += time.Since(last)
 		}
 		last = time.Now()
-		if s.spent > largeTime {
-			stop()
-		}
+		return s.spent > largeTime
 	}
 }

@@ -45,6 +45,9 @@ const (
 	CanComputeQuantiles
 	// CanScrapeRemote means that the agent scrapes, and accepts targets that are not on its node.
 	CanScrapeRemote
+	// CanAbridge means that the agent accepts standing operations (eval.Standing), and that a request for its newest values may
+	// have a base (wire.Base) and attachments (peer.Attachments).
+	CanAbridge
 )
 
 // Has reports whether c includes every capability in want.

@@ -121,6 +121,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
 		Store: kube.Register, Objects: kube.Objects, NodesChanged: kube.NodesChanged,
 	}, log, reg)
+	client.AttachPolls(inv.AttachPoll)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Snapshot: newest,
 		PodLocations: kube.PodLocations, Recorder: recorder, Resolution: cfg.Resolution, Log: log,

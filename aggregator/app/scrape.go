@@ -65,9 +65,12 @@ func (a *Aggregator) newSender(cfg *Config, kube Connection, recorder *changelog
 		return nil, errors.New("--scrape needs --watch-pods and --expected-nodes=kubernetes")
 	}
 	isDown := func(node string) bool { return history.DownSince(recorder, node) != 0 }
-	return delivery.New(delivery.Config{
+	sender := delivery.New(delivery.Config{
 		Discovery: kube.Discovery, Agents: a.agents, Members: a.members.gossip.agents, IsDown: isDown, Token: kube.ScrapeToken, APIServerDown: plane.isDown,
-	}, a.log), nil
+		Resolution: cfg.Resolution,
+	}, a.log)
+	a.agents.AttachConfirmations(sender.AttachConfirmation)
+	return sender, nil
 }
 
 // newTargetHistory returns the history of targets, and lets the fleet use it. It returns nil if sender is nil.

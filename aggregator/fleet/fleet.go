@@ -116,11 +116,12 @@ type Fleet struct {
 	// Log receives the panics of rounds. It may be nil.
 	Log *slog.Logger
 
-	lastPodSurvey atomic.Pointer[podSurvey]
-	lastIndexGaps atomic.Pointer[indexGapCache]
-	revision      revision
-	batchShares   batchShares
-	coalescer     coalescer
+	lastPodSurvey  atomic.Pointer[podSurvey]
+	lastIndexGaps  atomic.Pointer[indexGapCache]
+	revision       revision
+	batchShares    batchShares
+	coalescer      coalescer
+	sentOperations sentOperations
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

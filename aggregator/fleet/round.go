@@ -4,31 +4,29 @@ import (
 	"context"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// maxRoundWeight limits the operations of a round, so that agents accept any request of it; see [call.weight].
-const maxRoundWeight = eval.MaxPatternSize
-
 // A round sends the operations of several calls to each node in one request, and equal ones once. It chooses the replicas of
-// each node once. Each call then sends its own requests for what remains: nodes that no single agent can serve, and
-// operations that an agent has deferred.
+// each node once. A round of rules repeats the operations for which a node had no time. Each call then sends its own requests
+// for what remains: nodes that no single agent can serve, and other operations that an agent has deferred.
 type round struct {
 	calls []*call
-	// period, operations and weight are those of all calls.
-	period             period.Period
-	operations, weight int
+	// period and total are those of all calls.
+	period period.Period
+	total  load
+	// loads has the load on each node of the first calls, and loaded counts those calls.
+	loads  map[string]load
+	loaded int
 }
 
 // accepts reports whether a call fits into a round that has others. Agents have a queue for each length of period, so a
 // long operation must not take short ones with it.
 func (r *round) accepts(c *call) bool {
 	length := wire.LengthOf(span(r.period, c.period))
-	hasRoom := r.operations+len(c.operations) <= eval.MaxOperations && r.weight+c.weight <= maxRoundWeight
-	return hasRoom && length == wire.LengthOf(r.period) && length == wire.LengthOf(c.period)
+	return length == wire.LengthOf(r.period) && length == wire.LengthOf(c.period) && r.hasRoomFor(c)
 }
 
 func (r *round) add(c *call) {
@@ -37,34 +35,44 @@ func (r *round) add(c *call) {
 	}
 	r.calls = append(r.calls, c)
 	r.period = span(r.period, c.period)
-	r.operations += len(c.operations)
-	r.weight += c.weight
+	r.total = r.total.plus(c.load())
 }
 
-// run sends the requests, and then lets all calls continue.
-func (r *round) run(ctx context.Context, begin admission, timeout time.Duration) {
-	log := r.calls[0].merging.fleet.Log
-	err := obs.Guard(log, func() error { return r.send(ctx, begin, timeout) })
-	for _, c := range r.calls {
-		c.update(func() error { return err })
-		close(c.done)
-	}
-}
-
-func (r *round) send(ctx context.Context, begin admission, timeout time.Duration) error {
+// send sends the requests. It returns nil if there were none. In either case, the caller must call [releaseCalls].
+func (r *round) send(ctx context.Context, begin admission, timeout time.Duration) (sent *roundRun) {
 	if len(r.calls) == 1 {
 		return nil
 	}
-	var plans []plan
-	for _, c := range r.calls {
-		plans = append(plans, c.planned...)
+	guardCalls(r.calls, func() error {
+		var plans []plan
+		for _, c := range r.calls {
+			plans = append(plans, c.planned...)
+		}
+		index := numberNodes(plans)
+		q, err := begin(ctx, len(index), timeout)
+		if err != nil {
+			return err
+		}
+		defer q.End()
+		run := newRoundRun(ctx, r.calls, index)
+		run.run(ctx, q)
+		sent = run
+		return nil
+	})
+	return sent
+}
+
+// guardCalls calls work, and fails the calls if it fails or panics.
+func guardCalls(calls []*call, work func() error) {
+	err := obs.Guard(calls[0].merging.fleet.Log, work)
+	for _, c := range calls {
+		c.update(func() error { return err })
 	}
-	index := numberNodes(plans)
-	q, err := begin(ctx, len(index), timeout)
-	if err != nil {
-		return err
+}
+
+// releaseCalls lets calls continue after their round.
+func releaseCalls(calls []*call) {
+	for _, c := range calls {
+		close(c.done)
 	}
-	defer q.End()
-	newRoundRun(ctx, r.calls, index).run(ctx, q)
-	return nil
 }

@@ -81,14 +81,22 @@ func (f *Fleet) runRounds(ctx context.Context, calls []*call) {
 	for length, share := range []*fanout.Reserved{wire.Short: shares.rounds, wire.Medium: shares.longRounds, wire.Long: shares.longRounds} {
 		running.Go(func() {
 			for _, r := range rounds {
-				if int(wire.LengthOf(r.period)) == length {
-					r.run(ctx, share.Await, roundTimeoutOf(ctx))
+				if int(wire.LengthOf(r.period)) != length {
+					continue
 				}
+				sent := r.send(ctx, share.Await, roundTimeoutOf(ctx))
+				if sent == nil {
+					releaseCalls(r.calls)
+					continue
+				}
+				running.Go(func() { sent.finish(ctx, shares.further.Await) })
 			}
 		})
 	}
 	running.Wait()
 }
+
+func (c *call) isOfTenant() bool { return batch.Tenant(c.ctx) != "" }
 
 // roundsOf adds each call to the first round that accepts it.
 func roundsOf(calls []*call) (rounds []*round) {

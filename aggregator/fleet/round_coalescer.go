@@ -79,7 +79,8 @@ func (co *coalescer) run(r *round) {
 		}
 	}()
 	first := slices.MinFunc(r.calls, func(a, b *call) int { return a.deadline().Compare(b.deadline()) })
-	r.run(ctx, first.merging.fleet.Fanout.Begin, time.Until(first.deadline()))
+	r.send(ctx, first.merging.fleet.Fanout.Begin, time.Until(first.deadline()))
+	releaseCalls(r.calls)
 }
 
 func (c *call) deadline() time.Time {

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/missed"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -16,22 +17,32 @@ import (
 // Each further node would lose time with it.
 const leastDeferrals, deferralPart = 8, 4
 
-// A roundRun is a round that has been admitted.
-type roundRun struct {
+// A roundPlan has what a round shares with the repetition of its slow tasks.
+type roundPlan struct {
 	fleet *Fleet
 	calls []*call
+	known topology
 	// distinct has one of each set of equal operations.
 	distinct []*sharedOperation
 	checker  *missed.Checker // nil unless an operation is checked
-	// nodes and tasks are parallel.
-	nodes []nodeQuery
-	tasks [][]sharedTask
+}
+
+// A roundRun is a round that has been admitted, or the repetition of its slow tasks.
+type roundRun struct {
+	*roundPlan
+	isRepeated bool
+	lists      operationLists
+	// nodes, tasks and slow are parallel. slow has the tasks for which a node had no time.
+	nodes       []nodeQuery
+	tasks, slow [][]sharedTask
 }
 
 // A sharedOperation is an operation of a round, with the numbers of nodes that have responded to it and deferred it.
 type sharedOperation struct {
 	*seriesOperation
 	responses, deferrals atomic.Int32
+	// isSlow is set once a node has had no time for it.
+	isSlow atomic.Bool
 }
 
 func (o *sharedOperation) isWithdrawn() bool {
@@ -47,30 +58,56 @@ type sharedTask struct {
 // newRoundRun returns the run of some calls. index is the result of [numberNodes].
 func newRoundRun(ctx context.Context, calls []*call, index map[string]int) *roundRun {
 	newest := calls[len(calls)-1].merging
-	r := &roundRun{fleet: newest.fleet, calls: calls, nodes: make([]nodeQuery, len(index)), tasks: make([][]sharedTask, len(index))}
-	known := newest.known
+	r := &roundRun{roundPlan: &roundPlan{fleet: newest.fleet, calls: calls, known: newest.known}}
+	r.resize(len(index))
 	var operations []*seriesOperation
 	for _, c := range calls {
-		known = known.withKinds(c.merging.known.kinds)
+		r.known = r.known.withKinds(c.merging.known.kinds)
 		operations = append(operations, c.operations...)
 	}
 	r.checker = r.fleet.newChecker(ctx, operations)
-	for i, c := range calls {
+	for _, i := range trustedFirst(calls) {
+		c := calls[i]
 		for j, p := range c.planned {
 			next := sharedTask{call: uint16(i), operation: uint16(j), distinct: r.number(c.operations[j])}
 			for k, t := range p.nodePeriods {
-				at := index[t.Node]
-				if r.tasks[at] == nil {
-					r.nodes[at] = known.nodeQuery(t)
-					c.merging.recallFailures(&r.nodes[at])
-				}
-				r.nodes[at].period = span(r.nodes[at].period, t.period())
 				next.nodePeriod = int32(k)
-				r.tasks[at] = append(r.tasks[at], next)
+				r.add(index[t.Node], next)
 			}
 		}
 	}
 	return r
+}
+
+// trustedFirst returns the indexes of some calls, with the calls of tenants last. An agent runs operations in order until its time is up.
+func trustedFirst(calls []*call) []int {
+	var trusted, confined []int
+	for i, c := range calls {
+		if c.isOfTenant() {
+			confined = append(confined, i)
+		} else {
+			trusted = append(trusted, i)
+		}
+	}
+	return append(trusted, confined...)
+}
+
+func (r *roundRun) resize(nodes int) {
+	r.nodes = make([]nodeQuery, nodes)
+	r.tasks = make([][]sharedTask, nodes)
+	r.slow = make([][]sharedTask, nodes)
+}
+
+// add adds a task to the node with an index.
+func (r *roundRun) add(at int, t sharedTask) {
+	c := r.calls[t.call]
+	nodePeriod := &c.planned[t.operation].nodePeriods[t.nodePeriod]
+	if r.tasks[at] == nil {
+		r.nodes[at] = r.known.nodeQuery(*nodePeriod)
+		c.merging.recallFailures(&r.nodes[at])
+	}
+	r.nodes[at].period = span(r.nodes[at].period, nodePeriod.period())
+	r.tasks[at] = append(r.tasks[at], t)
 }
 
 // number returns the index of an operation among the distinct ones.
@@ -110,17 +147,16 @@ func (r *roundRun) run(ctx context.Context, q *fanout.Query) {
 // send is an [attemptFunc]. It fails only if the agent is down. Any other failure may be due to one of the calls.
 func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 	from, tasks := &r.nodes[i], r.tasks[i]
-	req := from.newRequest(len(tasks))
-	req.Shared = true
-	indexes := slices.Repeat([]int{-1}, len(r.distinct)) // in the request
-	for _, t := range tasks {
-		if o := r.distinct[t.distinct]; indexes[t.distinct] < 0 && !o.isWithdrawn() {
-			indexes[t.distinct] = o.appendTo(req)
-		}
-	}
-	if len(req.Operations) == 0 {
+	list := r.operationsFor(tasks)
+	indexes := list.indexes
+	if len(list.Operations) == 0 {
+		r.slow[i] = r.slowTasks(tasks, indexes, nil)
 		return nil
 	}
+	req := from.newRequest(0)
+	req.Operations, req.Encoded, req.Standing = list.Operations, list.Encoded, list.Standing
+	req.Shared = true
+	req.Repeated = r.countRepeated(tasks, list)
 	if r.checker != nil && req.ReadsScraped() {
 		outage, omitted := r.checker.Outage(&from.replicas)
 		if len(omitted) > 0 {
@@ -142,7 +178,8 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	}
 	reply.Ended = req.Ended
 	from.merged = true
-	r.count(indexes, reply.Deferred)
+	r.count(indexes, &reply.Report)
+	r.slow[i] = r.slowTasks(tasks, indexes, &reply.Report)
 	d := delivery{reply: seriesReply{SeriesReply: &reply}}
 	for _, t := range tasks {
 		if sentAs := indexes[t.distinct]; sentAs >= 0 && !slices.Contains(reply.Deferred, sentAs) {
@@ -154,16 +191,38 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 }
 
 // count records a response. indexes has the place of each distinct operation in the request, or -1.
-func (r *roundRun) count(indexes, deferred []int) {
+func (r *roundRun) count(indexes []int, report *eval.Report) {
 	for i, sentAs := range indexes {
 		if sentAs < 0 {
 			continue
 		}
 		r.distinct[i].responses.Add(1)
-		if slices.Contains(deferred, sentAs) {
+		if isSlow(report, sentAs) {
+			r.distinct[i].isSlow.Store(true)
+		}
+		if slices.Contains(report.Deferred, sentAs) {
 			r.distinct[i].deferrals.Add(1)
 		}
 	}
+}
+
+// isSlow reports whether a node has deferred the operation with an index for lack of time.
+func isSlow(report *eval.Report, operation int) bool {
+	return slices.Contains(report.Slow, operation) && slices.Contains(report.Deferred, operation)
+}
+
+// slowTasks returns the tasks for which a node had no time, and the tasks that were withdrawn because other nodes had none. indexes
+// is as for [roundRun.count]. report is nil if all were withdrawn.
+func (r *roundRun) slowTasks(tasks []sharedTask, indexes []int, report *eval.Report) (slow []sharedTask) {
+	for _, t := range tasks {
+		sentAs := indexes[t.distinct]
+		wasSlowHere := sentAs >= 0 && isSlow(report, sentAs)
+		wasSlowElsewhere := sentAs < 0 && r.distinct[t.distinct].isSlow.Load()
+		if wasSlowHere || wasSlowElsewhere {
+			slow = append(slow, t)
+		}
+	}
+	return slow
 }
 
 // cloneRecords replaces each record with a copy, and returns the slice.

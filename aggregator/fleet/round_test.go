@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -152,6 +153,105 @@ func TestOperationThatNodesDeferLeavesTheRound(t *testing.T) {
 		wantCountsInBatch(t, f, size)
 		if deferring.shared != leastDeferrals {
 			t.Errorf("%d nodes have deferred it, want %d", deferring.shared, leastDeferrals)
+		}
+	})
+}
+
+// overloadedAgents have no time for the operations whose pod begins with "slow", unless those are repeated with more time. They never
+// have time for "slow-endless". They record the pods of each request.
+type overloadedAgents struct {
+	*fakeAgents
+	requests *sync.Map // a []string by node
+}
+
+func (o overloadedAgents) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	reply, err := o.fakeAgents.Series(ctx, node, r, tail, reserve, each)
+	var pods []string
+	for i := range r.Operations {
+		pod := r.Operations[i].Matchers.Required("pod")
+		pods = append(pods, pod)
+		lacksTime := pod == "slow-endless" || (strings.HasPrefix(pod, "slow") && i >= r.Repeated)
+		if r.Shared && lacksTime {
+			reply.Deferred = append(reply.Deferred, i)
+		}
+	}
+	reply.Slow = reply.Deferred
+	if r.Repeated > 0 && slices.Contains(pods[:r.Repeated], "slow-endless") {
+		time.Sleep(time.Second)
+	}
+	earlier, _ := o.requests.LoadOrStore(node, []string(nil))
+	o.requests.Store(node, append(earlier.([]string), strings.Join(pods, " ")))
+	return reply, err
+}
+
+func TestSlowOperationsShareOneFurtherRequest(t *testing.T) {
+	type rule struct {
+		tenant, pod string
+		// isMissing is set if its result must lack all nodes, and waits if it must wait for "slow-endless".
+		isMissing, waits bool
+	}
+	for name, rules := range map[string][]rule{
+		"trusted rules":          {{pod: "quick"}, {pod: "slow-1"}, {pod: "slow-2"}, {pod: "slow-3"}},
+		"a tenant's rules":       {{pod: "quick"}, {"shop", "slow-1", false, true}, {"shop", "slow-endless", true, true}},
+		"both, the tenant first": {{"shop", "slow-endless", true, false}, {pod: "slow-1"}, {pod: "slow-2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const size = 70 // enough to withdraw operations
+				f, a := seriesFleet(t, numberedNodes(size)...)
+				overloaded := overloadedAgents{a, new(sync.Map)}
+				f.Via = always(overloaded)
+				began := time.Now()
+				var queries []batch.Query
+				for _, r := range rules {
+					queries = append(queries, batch.Query{Tenant: r.tenant, Run: func(ctx context.Context) {
+						outcomes, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{eval.NewMerger(counting("pod", r.pod), 1)}, time.Minute)
+						if err != nil {
+							t.Errorf("%+v: %v", r, err)
+							return
+						}
+						c, want := outcomes[0].Coverage, 0
+						if r.isMissing {
+							want = size
+						}
+						if len(c.Missing) != want || c.Answered != size-want || (time.Since(began) > 0) != r.waits {
+							t.Errorf("%+v: %d nodes have responded after %v, and %d are missing", r, c.Answered, time.Since(began), len(c.Missing))
+						}
+					}})
+				}
+				batch.Run(t.Context(), queries)
+				for node, requests := range overloaded.requests.Range {
+					if len(requests.([]string)) > 2 {
+						t.Errorf("%s has received %q", node, requests)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestOperationsAreLimitedForEachNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, a := seriesFleet(t, "node-0", "node-1")
+		var queries []batch.Query
+		// The first query goes to both nodes. node-0 gets a full request, and node-1 a hundred operations.
+		for i := range eval.MaxOperations + 99 {
+			matchers := []string{"pod", fmt.Sprint("web-", i)}
+			if i > 0 {
+				matchers = append(matchers, "node", fmt.Sprint("node-", i/eval.MaxOperations))
+			}
+			queries = append(queries, batch.Query{Run: func(ctx context.Context) {
+				if _, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{eval.NewMerger(counting(matchers...), 1)}, time.Minute); err != nil {
+					t.Error(err)
+				}
+			}})
+		}
+		for extra, want := range []int{2, 3} { // Another operation for node-0 no longer fits.
+			a.asked = nil
+			batch.Run(t.Context(), append(slices.Clip(queries), queries[1:1+extra]...))
+			if len(a.asked) != want {
+				t.Errorf("with %d further operations, the nodes have served %d requests, want %d", extra, len(a.asked), want)
+			}
 		}
 	})
 }

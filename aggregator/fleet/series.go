@@ -89,7 +89,8 @@ type seriesOperation struct {
 	operation
 	// whole is the operation within the scope. Nodes apply sent, and the aggregator applies filter.
 	whole, sent eval.Operation
-	encoded     []byte // the JSON of sent
+	encoded     []byte         // the JSON of sent
+	standing    *eval.Standing // nil unless it belongs to a rule
 	filter      eval.Filter
 	// Either merger or survey receives the records. The other is nil.
 	merger *eval.Merger
@@ -110,6 +111,9 @@ type seriesOperation struct {
 func (o *seriesOperation) appendTo(r *eval.Request) int {
 	r.Operations = append(r.Operations, o.sent)
 	r.Encoded = append(r.Encoded, o.encoded)
+	if o.standing != nil {
+		r.Standing = append(r.Standing, o.standing)
+	}
 	return len(r.Operations) - 1
 }
 
@@ -149,6 +153,10 @@ func (r *seriesRun) encode() (err error) {
 func (r *seriesRun) execute(ctx context.Context, timeout time.Duration) error {
 	ctx, r.stop = context.WithCancel(ctx)
 	defer r.stop()
+	if err := r.encodeStanding(ctx); err != nil {
+		return err
+	}
+	defer r.markSent()
 	m, err := r.fleet.planMerging(ctx, r.toMerge(ctx), timeout)
 	if err != nil {
 		return err

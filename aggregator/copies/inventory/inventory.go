@@ -7,6 +7,7 @@
 //
 //	watch.go    the roster and the expected nodes
 //	poll.go     when to poll
+//	attach.go   polls that go with the request for the newest values
 //	report.go   fetching and validating a report
 //	clock.go    the clocks of agents
 //	publish.go  building a view

@@ -93,11 +93,16 @@ func (inv *Inventory) work(ctx context.Context) {
 		}
 		err := inv.fetch(ctx, a.name, nil) // the agent keeps the error
 		inv.mu.Lock()
-		a.polling = false
-		inv.polling--
-		if err != nil || urgent || a.urgent || inv.polling == 0 {
-			inv.notify()
-		}
+		inv.endPoll(a, err != nil || urgent)
 		inv.mu.Unlock()
+	}
+}
+
+// endPoll ends a poll. The results of routine polls wait for each other, unless needsPass is set. inv.mu must be held.
+func (inv *Inventory) endPoll(a *agent, needsPass bool) {
+	a.polling = false
+	inv.polling--
+	if needsPass || a.urgent || inv.polling == 0 {
+		inv.notify()
 	}
 }

@@ -21,17 +21,46 @@ func (inv *Inventory) publish() {
 	if !inv.stale && nodes == old.view.Register {
 		return
 	}
-	agents := make([]*Agent, 0, len(inv.agents))
-	for _, a := range inv.agents {
-		if a.canHold() {
-			agents = append(agents, a.public(nodes))
-		}
-	}
-	v := NewView(nodes, agents...)
+	v := inv.nextView(old.view, nodes)
 	v.Ready, v.Awaiting = inv.ready, inv.awaiting
 	inv.stale = false
 	inv.current.Store(&published{v, make(chan struct{})})
 	close(old.replaced)
+}
+
+// nextView returns the view that follows old. It keeps the entries of the agents that have not changed.
+func (inv *Inventory) nextView(old *View, nodes *register.View) *View {
+	agents := make([]*Agent, 0, len(inv.agents))
+	var changed []*Agent
+	hasNewAgent := false
+	for _, a := range inv.agents {
+		if !a.canHold() {
+			continue
+		}
+		if !a.isShown(old.Register, nodes) {
+			a.shown = a.public(nodes)
+			changed = append(changed, a.shown)
+			hasNewAgent = hasNewAgent || old.Agent(a.name) == nil
+		}
+		agents = append(agents, a.shown)
+	}
+	hasSameAgents := !hasNewAgent && len(agents) == len(old.agents)
+	if hasSameAgents && len(changed) <= len(agents)/2 {
+		return old.replacing(nodes, changed)
+	}
+	return NewView(nodes, agents...)
+}
+
+// isShown reports whether the agent's entry is still right after the register has gone from old to nodes.
+func (a *agent) isShown(old, nodes *register.View) bool {
+	switch {
+	case a.shown == nil, a.shown.UnreportedSince != 0: // That time may follow the clock.
+		return false
+	case old == nodes:
+		return true
+	}
+	hasNewNode := func(c *Copy) bool { return old.Node(c.Node) != nodes.Node(c.Node) }
+	return old.Retention() == nodes.Retention() && !slices.ContainsFunc(a.shown.Copies, hasNewNode)
 }
 
 // public returns the agent as a view shows it.

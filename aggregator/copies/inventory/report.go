@@ -61,6 +61,15 @@ type report struct {
 	// valid after its CA is withdrawn, which gives placement the time to replace it.
 	grants   [][16]byte
 	rejected []string
+	// hash is the [copies.Report.Hash] if all copies are accepted, and otherwise empty.
+	hash string
+}
+
+// A request describes an agent when its report was requested.
+type request struct {
+	from     roster.Member
+	previous *report // may be nil
+	at       time.Time
 }
 
 // fetch sends orders to an agent, or polls it if orders is nil, and records the result.
@@ -79,12 +88,11 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 		return ctx.Err()
 	}
 	inv.mu.Lock()
-	from, previous := a.member, a.report
+	asked := request{from: a.member, previous: a.report, at: time.Now()}
 	inv.mu.Unlock()
 
 	bounded, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	at := time.Now()
 	var raw copies.Report
 	var err error
 	if orders != nil {
@@ -97,16 +105,32 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 	}
 	var r *report
 	if err == nil {
-		r = inv.validate(name, &raw, previous)
-		r.from, r.at = from, at
-		if raw.Time != 0 {
-			ahead := query.ClockOffset(time.UnixMilli(raw.Time), at, time.Now())
-			r.clock = clock{known: true, ahead: ahead, off: query.ClockIsOff(ahead, time.Duration(r.resolution)*time.Second)}
-		}
+		r = inv.accept(name, &raw, asked)
 	}
 	inv.countPoll(err)
 	inv.record(a, r, err)
 	return err
+}
+
+// accept returns the validated form of a report that has just arrived.
+func (inv *Inventory) accept(holder string, raw *copies.Report, asked request) *report {
+	var hash string
+	switch {
+	case !raw.Abridged:
+		hash = raw.Hash()
+	case asked.previous != nil:
+		hash = asked.previous.hash
+	}
+	r := inv.validate(holder, raw, asked.previous)
+	r.from, r.at = asked.from, asked.at
+	if len(r.copies) == len(raw.Copies) {
+		r.hash = hash
+	}
+	if raw.Time != 0 {
+		ahead := query.ClockOffset(time.UnixMilli(raw.Time), asked.at, time.Now())
+		r.clock = clock{known: true, ahead: ahead, off: query.ClockIsOff(ahead, time.Duration(r.resolution)*time.Second)}
+	}
+	return r
 }
 
 // validate bounds a report, and separates the copies with a valid grant from the others.
@@ -137,6 +161,10 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 		}
 		sum := sha256.Sum256([]byte(c.Grant))
 		digest := [16]byte(sum[:16])
+		if i, ok := previous.find(c.Node); ok && raw.Abridged {
+			digest = previous.grants[i]
+			c.Namespaces = slices.Clone(previous.copies[i].Namespaces)
+		}
 		issued, valid := previous.verified(c.Node, digest)
 		if !valid {
 			if len(r.rejected) >= maxRejected {
@@ -165,14 +193,19 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 
 // verified returns the time of issue of a grant that r has accepted for a node. r may be nil.
 func (r *report) verified(node string, digest [16]byte) (issued time.Time, ok bool) {
-	if r == nil {
-		return time.Time{}, false
-	}
-	i, ok := slices.BinarySearchFunc(r.copies, node, func(c *Copy, node string) int { return strings.Compare(c.Node, node) })
+	i, ok := r.find(node)
 	if !ok || r.grants[i] != digest {
 		return time.Time{}, false
 	}
 	return r.copies[i].Issued, true
+}
+
+// find returns the index of a node's copy. r may be nil.
+func (r *report) find(node string) (index int, ok bool) {
+	if r == nil {
+		return 0, false
+	}
+	return slices.BinarySearchFunc(r.copies, node, func(c *Copy, node string) int { return strings.Compare(c.Node, node) })
 }
 
 // periodsOf returns the valid periods that begin no later than present.
@@ -212,6 +245,7 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 		}
 	}
 	a.tried, a.err, inv.stale = true, err, true
+	a.shown = nil
 	if err != nil {
 		again(pollSoon << min(a.failures, 5))
 		a.failures++

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -131,8 +132,8 @@ type View struct {
 	// It waits for a minority only for a limited time.
 	Awaiting bool
 
-	agents     []*Agent // sorted by name
-	byName     map[string]*Agent
+	agents     []*Agent       // sorted by name
+	indexes    map[string]int // in agents, by name
 	copies     map[string][]*Copy
 	unreported int
 }
@@ -140,10 +141,10 @@ type View struct {
 // NewView returns a ready view of the agents. It uses their periods as they are, and owns the slice.
 func NewView(r *register.View, agents ...*Agent) *View {
 	slices.SortFunc(agents, func(a, b *Agent) int { return strings.Compare(a.Name, b.Name) })
-	v := &View{Register: r, Ready: true, agents: agents, byName: make(map[string]*Agent, len(agents)), copies: map[string][]*Copy{}}
-	for _, a := range agents {
-		v.byName[a.Name] = a
-		if a.Alive && a.At.IsZero() {
+	v := &View{Register: r, Ready: true, agents: agents, indexes: make(map[string]int, len(agents)), copies: map[string][]*Copy{}}
+	for i, a := range agents {
+		v.indexes[a.Name] = i
+		if a.isUnreported() {
 			v.unreported++
 		}
 		for _, c := range a.Copies {
@@ -153,9 +154,43 @@ func NewView(r *register.View, agents ...*Agent) *View {
 	return v
 }
 
+func (a *Agent) isUnreported() bool { return a.Alive && a.At.IsZero() }
+
+// replacing is like [NewView] for the agents of v, of which some have a new entry.
+func (v *View) replacing(r *register.View, changed []*Agent) *View {
+	next := &View{Register: r, Ready: true, agents: slices.Clone(v.agents), indexes: v.indexes, copies: maps.Clone(v.copies), unreported: v.unreported}
+	for _, a := range changed {
+		old := v.Agent(a.Name)
+		next.agents[v.indexes[a.Name]] = a
+		if old.isUnreported() {
+			next.unreported--
+		}
+		if a.isUnreported() {
+			next.unreported++
+		}
+		for _, c := range old.Copies {
+			next.copies[c.Node] = slices.DeleteFunc(slices.Clone(next.copies[c.Node]), func(other *Copy) bool { return other == c })
+			if len(next.copies[c.Node]) == 0 {
+				delete(next.copies, c.Node)
+			}
+		}
+		for _, c := range a.Copies {
+			all := append(slices.Clone(next.copies[c.Node]), c)
+			slices.SortFunc(all, func(a, b *Copy) int { return strings.Compare(a.Holder, b.Holder) })
+			next.copies[c.Node] = all
+		}
+	}
+	return next
+}
+
 // Agent returns the agent of a node. It returns nil if there is none, or if it cannot hold copies,
 // as older agents cannot.
-func (v *View) Agent(name string) *Agent { return v.byName[name] }
+func (v *View) Agent(name string) *Agent {
+	if i, ok := v.indexes[name]; ok {
+		return v.agents[i]
+	}
+	return nil
+}
 
 // Agents returns all agents, sorted by name.
 func (v *View) Agents() []*Agent { return v.agents }

@@ -44,6 +44,8 @@ type agent struct {
 	err      error     // of the last poll
 	tried    bool
 	report   *report // nil if it has never reported
+	// shown is its entry in the current view. It is nil if the agent has changed since.
+	shown *Agent
 }
 
 func (a *agent) canHold() bool { return a.member.Capabilities.Has(roster.CanHold) }
@@ -173,6 +175,7 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 				a.report, a.err = nil, nil
 			}
 			a.member, a.alive, a.failures, inv.stale = m, true, 0, true
+			a.shown = nil
 			if inv.cfg.Objects != nil {
 				inv.started[m.Name] = true
 			}
@@ -193,6 +196,7 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 		}
 		if a.alive && !live[name] {
 			a.alive, inv.stale = false, true
+			a.shown = nil
 		}
 		if !a.alive && !expected {
 			delete(inv.agents, name)

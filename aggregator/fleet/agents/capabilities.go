@@ -34,6 +34,12 @@ func (c *Client) negotiate(node string, want roster.Capabilities, send func(rost
 	return send(0)
 }
 
+// canAbridge reports whether an agent announces [roster.CanAbridge].
+func (c *Client) canAbridge(agent string) bool {
+	m, state := c.roster.Lookup(identity.Agent, agent)
+	return state == roster.Alive && m.Capabilities.Has(roster.CanAbridge)
+}
+
 // required returns the capabilities that an agent needs to accept q.
 func required(q model.Query) (need roster.Capabilities) {
 	if q.Volumes || q.Metrics&model.Extended != 0 {

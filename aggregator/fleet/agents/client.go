@@ -84,6 +84,8 @@ type shared struct {
 	buffers    sync.Pool // of *[]byte
 	resolution time.Duration
 	startup    startup
+	poll       PollFunc // may be nil, as may confirm
+	confirm    ConfirmFunc
 }
 
 // New returns a Client that authenticates with the certificate of id. It registers

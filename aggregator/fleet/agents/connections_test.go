@@ -18,6 +18,7 @@ import (
 var (
 	longPlan   = ReadPlan{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
 	mediumPlan = ReadPlan{Pieces: []Piece{{node, period.Period{To: 86400}}}}
+	rulePlan   = ReadPlan{Pieces: []Piece{{node, period.Period{To: 60}}}, Urgent: true}
 )
 
 func TestConnectionsPerNodeAreBounded(t *testing.T) {
@@ -81,7 +82,7 @@ func TestLanes(t *testing.T) {
 	var queries sync.WaitGroup
 	defer queries.Wait()
 	defer close(free)
-	for _, client := range []*Client{c.Via(longPlan), c.Via(mediumPlan), c} {
+	for _, client := range []*Client{c.Via(longPlan), c.Via(mediumPlan), c, c.Via(rulePlan)} {
 		for range perNode {
 			queries.Go(func() { _, _ = client.Select(t.Context(), node, model.Query{}, nil) })
 			<-busy
@@ -108,6 +109,7 @@ func TestConnectionsOfAllLanesAreBounded(t *testing.T) {
 		requests.Go(func() { _, _ = c.Via(longPlan).Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Via(mediumPlan).Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Via(rulePlan).Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Latest(t.Context(), node, wire.Latest{}, nil) })
 	}
 	for range limit {

@@ -46,24 +46,31 @@ func (c *Client) report(ctx context.Context, node string, orders []byte) (copies
 		return copies.Report{}, nodeError(ctx, to, checkHead(node, resp))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxReport+1))
-	var r struct {
-		copies.Report
-		Copies copyList `json:"copies"`
-	}
+	var r copies.Report
 	switch {
 	case err != nil:
 	case len(body) > maxReport:
 		err = &Error{Node: node, Outcome: coverage.OverBudget, Err: fmt.Errorf("its report is larger than %d bytes", maxReport)}
 	default:
-		if err = json.Unmarshal(body, &r); errors.Is(err, errTooManyCopies) {
+		r, err = parseReport(body)
+		if errors.Is(err, errTooManyCopies) {
 			err = &Error{Node: node, Outcome: coverage.OverBudget, Err: err}
 		}
 	}
 	if err != nil {
 		return copies.Report{}, nodeError(ctx, to, fmt.Errorf("read the report: %w", err))
 	}
+	return r, nil
+}
+
+func parseReport(text []byte) (copies.Report, error) {
+	var r struct {
+		copies.Report
+		Copies copyList `json:"copies"`
+	}
+	err := json.Unmarshal(text, &r)
 	r.Report.Copies = r.Copies
-	return r.Report, nil
+	return r.Report, err
 }
 
 var errTooManyCopies = fmt.Errorf("its report has more than %d copies", copies.MaxCopies)

@@ -10,5 +10,7 @@
 // address, so it is not used after the agent has moved. A [Dialer] opens the connections,
 // and a [Transport] sends requests over them.
 //
+// The request for the newest values also carries the polls of copies and the confirmations of targets; see [PollFunc].
+//
 // A failed request returns an [Error], which holds the node's [coverage.Outcome].
 package agents

@@ -8,8 +8,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// spareAfter is how long a request waits for a shared connection before it uses one of its lane.
-const spareAfter = 250 * time.Millisecond
+const (
+	// spareAfter is how long a request waits for an open connection before it opens another. Most requests end within
+	// milliseconds, and a further connection costs a handshake and memory on both sides.
+	spareAfter = 250 * time.Millisecond
+	// noPatience lets [pool.acquire] return at once if all connections are busy.
+	noPatience = time.Nanosecond
+)
 
 // A lane is a class of requests. All lanes share one pool of connections. Each lane but longLane also
 // has a spare pool, so that no query stops those of a shorter period, and none stops autoscalers.
@@ -19,7 +24,8 @@ const (
 	longLane   lane = iota // operations on more than [wire.LongSeconds] of history
 	mediumLane             // those on more than [wire.MediumSeconds]
 	shortLane              // other operations, probes, orders and changes
-	urgentLane             // the newest values, and rules
+	urgentLane             // rules
+	newestLane             // the newest values
 	lanes
 )
 
@@ -29,7 +35,7 @@ func (c *Client) laneOf(q *request) lane {
 		return longLane
 	}
 	if q.path == wire.LatestPath {
-		return urgentLane
+		return newestLane
 	}
 	if len(c.plan.Pieces) == 0 {
 		return shortLane
@@ -45,15 +51,21 @@ func (c *Client) laneOf(q *request) lane {
 	return shortLane
 }
 
-// acquire returns a connection for a request in a lane.
+// acquire returns a connection for a request in a lane. A request for the newest values waits for no request of another lane.
 func (t *Transport) acquire(ctx context.Context, to Endpoint, in lane) (*pooledConn, error) {
 	shared := &t.pools[longLane]
-	if in == longLane {
-		return shared.acquire(ctx, to, 0)
+	if in != newestLane {
+		c, err := shared.acquire(ctx, to, 1, spareAfter)
+		if !errors.Is(err, errBusy) {
+			return c, err
+		}
 	}
-	c, err := shared.acquire(ctx, to, spareAfter)
+	if in == longLane {
+		return shared.acquire(ctx, to, perNode, 0)
+	}
+	c, err := shared.acquire(ctx, to, perNode, noPatience)
 	if errors.Is(err, errBusy) {
-		return t.pools[in].acquire(ctx, to, 0)
+		return t.pools[in].acquire(ctx, to, perNode, 0)
 	}
 	return c, err
 }

@@ -2,8 +2,10 @@ package agents
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -43,26 +45,59 @@ type Latest struct {
 type PodName struct{ Namespace, Name string }
 
 // Latest fetches a node's newest scrape. Cancellation, reserve, errors and partial
-// results work as in [Client.Select].
+// results work as in [Client.Select]. If the agent accepts them, the request has the base of q and the attachments that are due.
 func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve func(bytes int) bool) (Latest, error) {
-	var reply Latest
-	chunks := make([][]byte, 0, 128) // on the stack, with room for a full node
+	base := q.Base
+	q.Base = nil // It differs for each node.
 	r := request{path: wire.LatestPath, rawQuery: c.latest.of(wire.Latest.Values, q), limit: min(c.budget, maxLatest), reserve: reserve}
-	if q.Since == wire.SinceEver {
+	maxChunkBytes := int(r.limit)
+	var extra attached
+	var header *wire.Header
+	switch {
+	case q.Since == wire.SinceEver:
 		r.limit, r.background = c.budget, true
+	case c.canAbridge(node):
+		if base != nil {
+			r.rawQuery += "&" + wire.BaseParam + "=" + base.String()
+		}
+		extra = c.attach(node)
+		defer func() { extra.finish(header) }()
+		r.body = extra.body()
+		if r.body != nil {
+			r.limit += 2 * peer.MaxAttachmentBytes
+		}
 	}
+
+	var reply Latest
+	var patches []byte
+	chunks := make([][]byte, 0, 128) // on the stack, with room for a full node
 	in, err := c.fetch(ctx, node, r, func(item wire.Item) {
 		switch {
 		case item.Chunk != nil:
 			chunks = append(chunks, item.Chunk)
 		case item.Pod != "":
 			reply.Pods = append(reply.Pods, PodName{item.Namespace, item.Pod})
+		case len(item.Group) == 0:
+		case item.Group[0] == wire.PatchesGroup:
+			patches = item.Group[1:]
+		case item.Group[0] == wire.ReportGroup:
+			extra.report = item.Group[1:]
+		case item.Group[0] == wire.ReplyGroup:
+			extra.reply = item.Group[1:]
 		}
 	})
 	if in == nil {
 		return Latest{}, err
 	}
+	header = in.Header
 	reply.Chunks = append(reply.Chunks, chunks...)
+	if len(patches) > 0 {
+		var invalid error
+		reply.Chunks, invalid = applyPatches(base, patches, maxChunkBytes, reserve)
+		if invalid != nil {
+			return Latest{}, &Error{Node: node, Outcome: Outcome(invalid), Err: fmt.Errorf("read the response: %w", invalid)}
+		}
+	}
 	reply.Resolution = time.Duration(in.Header.GetResolution()) * time.Second
 	reply.Retention = time.Duration(min(in.Header.GetRetention(), maxRetention)) * time.Second
 	if t := in.Header.GetTime(); t != 0 {
@@ -73,4 +108,23 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	reply.Local = c.local(node) != nil
 	reply.KubeletFailure = sampleGapsOf(in).Why
 	return reply, err
+}
+
+// applyPatches returns the chunks of a response with patches. base and reserve may be nil.
+func applyPatches(base *wire.Base, patches []byte, limit int, reserve func(bytes int) bool) ([][]byte, error) {
+	if base == nil {
+		return nil, fmt.Errorf("%w: it has patches without a base", wire.ErrMalformed)
+	}
+	chunks, err := base.Apply(patches, limit)
+	if err != nil {
+		return nil, err
+	}
+	growth := -len(patches)
+	for _, c := range chunks {
+		growth += len(c)
+	}
+	if reserve != nil && growth > 0 && !reserve(growth) {
+		return nil, errQueryBudget
+	}
+	return chunks, nil
 }

@@ -51,10 +51,10 @@ type pool struct {
 	all    map[Endpoint]*hostPool // endpoints with open connections
 }
 
-// acquire returns an idle connection to an agent. If there is none, it opens one or, at
-// the limit, waits for one. It returns early if ctx ends, and errBusy if patience is not 0 and the wait
+// acquire returns an idle connection to an agent. If there is none, it opens one or, if
+// limit are open, waits for one. It returns early if ctx ends, and errBusy if patience is not 0 and the wait
 // takes longer.
-func (s *pool) acquire(ctx context.Context, to Endpoint, patience time.Duration) (*pooledConn, error) {
+func (s *pool) acquire(ctx context.Context, to Endpoint, limit int, patience time.Duration) (*pooledConn, error) {
 	s.mu.Lock()
 	l := s.all[to]
 	if l == nil {
@@ -71,7 +71,7 @@ func (s *pool) acquire(ctx context.Context, to Endpoint, patience time.Duration)
 		_ = c.Close()
 		return s.dial(ctx, l)
 	}
-	if l.open < perNode {
+	if l.open < limit {
 		l.open++
 		s.mu.Unlock()
 		return s.dial(ctx, l)

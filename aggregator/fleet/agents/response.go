@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -85,6 +86,9 @@ func statusError(node string, resp *Response) error {
 	if resp.Status == http.StatusConflict {
 		return &Error{Node: node, Outcome: coverage.Refused, Err: state.ErrGap}
 	}
+	if resp.Status == eval.StatusUnknownID {
+		return &Error{Node: node, Outcome: coverage.Refused, Err: eval.ErrUnknownID}
+	}
 	return &Error{Node: node, Outcome: statusOutcome(resp.Status), Err: fmt.Errorf("status %d: %s", resp.Status, quote(string(why)))}
 }
 
@@ -125,7 +129,10 @@ func (b *limitedBody) reader(length int64) (*wire.Reader, error) {
 	return wire.NewReaderIn(*b.memory, b)
 }
 
-var errOverBudget = errors.New("the response exceeds the limit for one node")
+var (
+	errOverBudget  = errors.New("the response exceeds the limit for one node")
+	errQueryBudget = fmt.Errorf("%w: the query's memory budget is exhausted", errOverBudget)
+)
 
 func (b *limitedBody) Read(p []byte) (int, error) {
 	if b.left < 0 {
@@ -138,7 +145,7 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 		return 0, b.over()
 	}
 	if b.reserve != nil && n > 0 && !b.reserve(n) {
-		return 0, fmt.Errorf("%w: the query's memory budget is exhausted", errOverBudget)
+		return 0, errQueryBudget
 	}
 	return n, err
 }

@@ -115,7 +115,7 @@ func (c *Client) sendSeries(ctx context.Context, node string, r eval.Request, ta
 // fetchSeries sends a request to the only agent of the read plan. q has the options for the response, whose
 // limit applies to each operation.
 func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, q request) (result seriesResult, err error) {
-	q.body, err = c.encodeSeries(node, r)
+	q.body, err = c.encodeSeries(node, r, false)
 	if err != nil {
 		return result, err
 	}
@@ -126,11 +126,18 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	}
 	q.hint = "; select fewer series, aggregate by fewer labels, or use a larger step or a shorter time range"
 	var frames [][]byte
-	in, err := c.fetch(ctx, node, q, func(item wire.Item) {
+	addFrame := func(item wire.Item) {
 		if len(item.Group) > 0 {
 			frames = append(frames, item.Group)
 		}
-	})
+	}
+	in, err := c.fetch(ctx, node, q, addFrame)
+	if errors.Is(err, eval.ErrUnknownID) {
+		q.body, err = c.encodeSeries(node, r, true)
+		if err == nil {
+			in, err = c.fetch(ctx, node, q, addFrame)
+		}
+	}
 	if err != nil {
 		return result, err
 	}
@@ -141,11 +148,16 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	return result, nil
 }
 
-func (c *Client) encodeSeries(node string, r *eval.Request) ([]byte, error) {
-	if r.Operations[0].Join != nil { // Each node has another tail.
+// encodeSeries returns the body of a request. withTexts is as for [eval.Request.EncodeStanding].
+func (c *Client) encodeSeries(node string, r *eval.Request, withTexts bool) (body []byte, err error) {
+	switch {
+	case r.Operations[0].Join != nil: // Each node has another tail.
 		return encodeBody(node, *r)
+	case r.IsStanding() && c.canAbridge(c.agentFor(node)):
+		body, err = r.EncodeStanding(withTexts)
+	default:
+		body, err = r.Encode()
 	}
-	body, err := r.Encode()
 	if err == nil && len(body) > eval.MaxBody {
 		err = fmt.Errorf("its matchers and namespaces take %d bytes, and the limit is %d", len(body), eval.MaxBody)
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"strconv"
 	"sync"
 	"time"
 
@@ -98,7 +99,7 @@ func (t *Transport) Get(ctx context.Context, to Endpoint, path, rawQuery string)
 	return t.send(ctx, to, longLane, path, rawQuery, nil)
 }
 
-// send is like Get for any lane. If body is not nil, it posts it as JSON. The request must be idempotent.
+// send is like Get for any lane. If body is not nil, it posts it. The request must be idempotent.
 func (t *Transport) send(ctx context.Context, to Endpoint, in lane, path, rawQuery string, body []byte) (*Response, error) {
 	for again := false; ; again = true {
 		l, err := t.acquire(ctx, to, in)
@@ -137,7 +138,7 @@ func appendRequest(b []byte, to Endpoint, path, rawQuery string, body []byte) ([
 		}
 	}
 	if body != nil {
-		b = fmt.Appendf(b, "\r\nContent-Type: application/json\r\nContent-Length: %d", len(body))
+		b = strconv.AppendInt(append(b, "\r\nContent-Length: "...), int64(len(body)), 10)
 	}
 	return append(append(b, "\r\n"+wire.ProgressHeader+": 1\r\n\r\n"...), body...), nil
 }

@@ -22,7 +22,7 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 		resolution = q.before.resolution
 	}
 	to := due(q.to, s.resolution, resolution)
-	latest, err := s.client.Latest(ctx, node, wire.Latest{To: to, Since: q.since()}, reserve)
+	latest, err := s.client.Latest(ctx, node, wire.Latest{To: to, Since: q.since(), Base: q.base()}, reserve)
 	if model.ValidateResolution(latest.Resolution) == nil && due(q.to, s.resolution, latest.Resolution) != to {
 		// The node is new, or its sampling interval has changed.
 		to = due(q.to, s.resolution, latest.Resolution)
@@ -56,6 +56,14 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 		return x, &agents.Error{Node: node, Outcome: coverage.Truncated, Err: unreadable}
 	}
 	return reply{node: q.node, scrape: a, changes: changed}, err
+}
+
+// base returns the node's previous scrape, or nil if there is none.
+func (q *request) base() *wire.Base {
+	if q.before == nil || q.before.slot == 0 {
+		return nil
+	}
+	return wire.NewBase(q.before.slot, slices.Concat(q.before.own, q.before.pods))
 }
 
 // older reports whether a scrape precedes slot. That happens after a node's sampling

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
@@ -25,7 +26,8 @@ const (
 	// doubles, up to [targets.ConfirmEvery].
 	retryAfter = 5 * time.Second
 	// Each agent gets an update in the confirmWithin that follow confirmAt in every minute. Its catalogs then have the scrapes
-	// of the minute before, and the rules of that minute have not run yet.
+	// of the minute before, and the rules of that minute have not run yet. If possible, it goes with the next request for the newest
+	// values instead.
 	confirmAt, confirmWithin = 11 * time.Second, 10 * time.Second
 )
 
@@ -48,6 +50,8 @@ type Config struct {
 	Token func(context.Context) (targets.Token, error)
 	// APIServerDown reports whether no aggregator reaches the API server. It may be nil.
 	APIServerDown func() bool
+	// Resolution is the interval of the requests for the newest values. If it is 0, no confirmation goes with them.
+	Resolution time.Duration
 }
 
 // A Sender keeps the targets of all agents up to date. It is safe for concurrent use.
@@ -61,6 +65,8 @@ type Sender struct {
 	reporting chan struct{}
 	// updated fires at the end of each update.
 	updated broadcast.Signal
+	// lastToken is nil until an update has needed a token.
+	lastToken atomic.Pointer[datedToken]
 
 	mu     sync.Mutex
 	agents map[string]*agent // by node
@@ -77,6 +83,11 @@ type agent struct {
 	due  time.Time
 	wait time.Duration
 	err  error // of the last update
+	// attachFrom is when its regular confirmation may go with a request for the newest values, or zero.
+	attachFrom time.Time
+	// attached is such a confirmation whose reply awaits [Sender.Run], and accepting one that it has taken. Both may be nil.
+	attached, accepting *attachment
+	catalogs            knownCatalogs
 	// cataloged is the last time at which the catalog had all metrics of its targets.
 	cataloged time.Time
 	// last is the last confirmation that the process has accepted.
@@ -190,6 +201,7 @@ func (s *Sender) Run(ctx context.Context) {
 	var next time.Time
 	for began := time.Now(); await(ctx, next); {
 		await = s.Watch()
+		start(s.repliedAgents(), s.acceptAttached)
 		err := s.cfg.Discovery.Err()
 		if time.Since(began) > targets.ConfirmEvery { // The first lists take a while.
 			s.blocked.Set(err)

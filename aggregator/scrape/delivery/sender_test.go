@@ -41,11 +41,11 @@ type fixture struct {
 type fakeAgent struct {
 	update targets.Update
 	// updates counts the requests, and lists those with a list.
-	updates, lists int
-	err            error
-	tooOld         bool
-	start          time.Time
-	addr           netip.Addr
+	updates, lists     int
+	err                error
+	tooOld, canAbridge bool
+	start              time.Time
+	addr               netip.Addr
 	// confirmation is the last update without a list.
 	confirmation targets.Update
 }
@@ -65,9 +65,11 @@ func withSender(t *testing.T, test func(f *fixture)) {
 		d.ReplacePods(nil)
 
 		f := &fixture{t: t, nodes: map[string]*fakeAgent{"node-1": {}, "node-2": {}, "old": {tooOld: true}}}
-		token := func(context.Context) (targets.Token, error) { return targets.Token{Value: "token"}, nil }
+		token := func(context.Context) (targets.Token, error) {
+			return targets.Token{Value: "token", Lifetime: time.Hour}, nil
+		}
 		isDown := func(node string) bool { return node == "dead" }
-		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, IsDown: isDown, Token: token, APIServerDown: f.apiServerDown.Load}, log)
+		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, IsDown: isDown, Token: token, APIServerDown: f.apiServerDown.Load, Resolution: 15 * time.Second}, log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 		var running sync.WaitGroup
 		running.Go(func() { d.Run(t.Context(), noKeys) })
@@ -84,6 +86,9 @@ func (f *fixture) members() (all []roster.Member, _ <-chan struct{}) {
 		m := roster.Member{Name: name, Start: a.start, Addr: a.addr}
 		if !a.tooOld {
 			m.Capabilities = roster.CanServeScraped
+		}
+		if a.canAbridge {
+			m.Capabilities |= roster.CanAbridge
 		}
 		all = append(all, m)
 	}

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -167,9 +168,26 @@ func TestRulesShareTheInputOfUp(t *testing.T) {
 		_, all := c.wantBatch([]promql.Query{
 			{Text: "up", Time: at}, {Text: "avg by (job) (up)", Time: at}, {Text: `up{node="node-2"}`, Time: at}, {Text: "up", Time: at, Namespace: "shop"},
 		})
-		if len(alone["node-1"]) == 0 || !slices.Equal(all["node-1"], alone["node-1"]) {
+		if !slices.Equal(alone["node-1"], []string{eval.Path}) || !slices.Equal(all["node-1"], alone["node-1"]) {
 			t.Errorf("several rules sent %q, and one sent %q", all["node-1"], alone["node-1"])
 		}
+
+		// wantBatch compares the input from a round with the input of a client's query.
+		wantUp := func(event string) {
+			c.log(event)
+			for range 8 {
+				c.wait(17 * time.Second)
+				at := time.Now().Add(-2 * resolution)
+				c.wantBatch([]promql.Query{{Text: "up", Time: at}, {Text: "timestamp(up)", Time: at}, {Text: busyCores, Time: at}})
+			}
+		}
+		c.nodes["node-1"].failing(errors.New("connection refused"))
+		wantUp("a kubelet fails")
+		c.nodes["node-1"].failing(nil)
+		c.nodes["node-2"].kill()
+		wantUp("it recovers, and an agent dies")
+		c.expected.set("node-2", false)
+		wantUp("its node is deleted")
 	})
 }
 

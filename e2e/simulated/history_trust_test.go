@@ -82,7 +82,7 @@ func TestCopyWithoutGrantIsNotTrusted(t *testing.T) {
 		peer := n.handler
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != copies.Path {
-				peer.ServeHTTP(w, r)
+				peer.ServeHTTP(w, withoutAttachments(r))
 				return
 			}
 			honest := httptest.NewRecorder()

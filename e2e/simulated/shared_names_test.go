@@ -68,7 +68,7 @@ func (n *node) restartWithoutReports() {
 			http.Error(w, "busy", http.StatusServiceUnavailable)
 			return
 		}
-		agent.ServeHTTP(w, r)
+		agent.ServeHTTP(w, withoutAttachments(r))
 	}))))
 }
 

@@ -14,6 +14,9 @@ import (
 // An overloaded node has no time for many operations. If each became a request of its own, the node would have still more work. So it
 // gets one further request with all of them, and counts as missing for those that are too slow again.
 
+// responseTime is the part of a repetition's time that an agent leaves for its response.
+const responseTime = time.Second
+
 var errOverloaded = errors.New("its agent had no time for the query, in two attempts; the node is overloaded, or the rules are too slow")
 
 // finish repeats the slow tasks of a round of rules, and releases its calls.
@@ -31,11 +34,23 @@ func (r *roundRun) finish(ctx context.Context, begin admission) {
 			forTrusted = append(forTrusted, i)
 		}
 	}
-	r.repeat(ctx, begin, roundTimeoutOf(ctx)*2/3, forTrusted)
+	timeout := timeLeftOf(ctx) / 3 // A few nodes must leave the others time for the next round.
+	if len(forTrusted) > len(r.nodes)/2 {
+		timeout = timeLeftOf(ctx) * 4 / 5
+	}
+	r.repeat(ctx, begin, timeout, forTrusted)
 	waiting := r.slowCalls(forTenants)
 	releaseCalls(slices.DeleteFunc(slices.Clone(r.calls), func(c *call) bool { return slices.Contains(waiting, c) }))
-	r.repeat(ctx, begin, roundTimeoutOf(ctx), forTenants)
+	r.repeat(ctx, begin, min(roundTimeoutOf(ctx), timeLeftOf(ctx)*4/5), forTenants)
 	releaseCalls(waiting)
+}
+
+// timeLeftOf returns the time until the deadline of a batch. Without one, it returns the time of the shortest batch.
+func timeLeftOf(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline)
+	}
+	return minRoundTimeout * 9 / 4
 }
 
 // slowCalls returns the calls with a slow task on the nodes with some indexes.
@@ -65,7 +80,7 @@ func (r *roundRun) repeat(ctx context.Context, begin admission, timeout time.Dur
 			return err
 		}
 		defer q.End()
-		again := &roundRun{roundPlan: r.roundPlan, isRepeated: true}
+		again := &roundRun{roundPlan: r.roundPlan, isRepeated: true, respondBy: time.Now().Add(timeout - responseTime)}
 		again.resize(len(nodes))
 		for at, i := range nodes {
 			for _, t := range r.slow[i] {
@@ -109,9 +124,6 @@ func (c *call) reportUndelivered(t sharedTask, from nodeQuery) {
 // countRepeated returns the value of [eval.Request.Repeated] for a node's tasks. A tenant's operation gets no more time in a request
 // for which trusted rules wait.
 func (r *roundRun) countRepeated(tasks []sharedTask, list *operationList) (count int) {
-	if !r.isRepeated {
-		return 0
-	}
 	for _, t := range tasks {
 		if !r.calls[t.call].isOfTenant() {
 			count = max(count, list.indexes[t.distinct]+1)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -31,7 +32,9 @@ type roundPlan struct {
 type roundRun struct {
 	*roundPlan
 	isRepeated bool
-	lists      operationLists
+	// respondBy is when the agents must end a repetition.
+	respondBy time.Time
+	lists     operationLists
 	// nodes, tasks and slow are parallel. slow has the tasks for which a node had no time.
 	nodes       []nodeQuery
 	tasks, slow [][]sharedTask
@@ -156,7 +159,10 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	req := from.newRequest(0)
 	req.Operations, req.Encoded, req.Standing = list.Operations, list.Encoded, list.Standing
 	req.Shared = true
-	req.Repeated = r.countRepeated(tasks, list)
+	if r.isRepeated {
+		req.Repeated = r.countRepeated(tasks, list)
+		req.RepeatedFor = time.Until(r.respondBy)
+	}
 	if r.checker != nil && req.ReadsScraped() {
 		outage, omitted := r.checker.Outage(&from.replicas)
 		if len(omitted) > 0 {

@@ -165,7 +165,7 @@ func withAllRules(t *testing.T, test func(c *churn)) {
 			{Alert: "Errors", Expr: `sum(rate(http_requests_total{code="200"}[2m])) / sum(rate(http_requests_total[2m])) < 0.9`},
 			{Alert: "Slow", Expr: `histogram_quantile(0.9, sum by (le) (rate(http_request_duration_seconds_bucket[2m]))) > 5`},
 		}})
-		c.flags = append(c.flags, "--alert-builtin=true", "--node-timeout=15s") // A delayedRing reports no progress.
+		c.flags = append(c.flags, "--alert-builtin=true", "--node-timeout=20s") // A delayedRing reports no progress.
 		c.nodes["node-3"].lacks = roster.CanAbridge
 		for _, n := range c.nodes {
 			n.enableSources()

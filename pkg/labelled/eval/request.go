@@ -45,8 +45,9 @@ type Request struct {
 	// Agents up to ddd9cfb ignore it.
 	Shared bool `json:"shared,omitempty"`
 	// Repeated is set in a shared request whose operations were too slow for an earlier one. That many of its first operations then
-	// get more time. Agents up to 9bb9f453 ignore it.
-	Repeated int `json:"repeated,omitempty"`
+	// get more time, and the request ends after RepeatedFor. Agents up to 9bb9f453 ignore both.
+	Repeated    int           `json:"repeated,omitempty"`
+	RepeatedFor time.Duration `json:"repeatedFor,omitempty"`
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`

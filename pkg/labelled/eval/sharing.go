@@ -21,9 +21,8 @@ const (
 	largeTime = 500 * time.Millisecond
 	// After sharedTime, no further operation starts.
 	sharedTime = 5 * time.Second
-	// repeatedTime replaces sharedTime for [Request.Repeated]. A repeated operation may take half of the time that is left, and the
-	// last one all of it.
-	repeatedTime = 10 * time.Second
+	// maxRepeatedFor limits [Request.RepeatedFor]. An agent's server ends a response after a minute.
+	maxRepeatedFor = 45 * time.Second
 )
 
 var (
@@ -35,8 +34,9 @@ var (
 type sharing struct {
 	node     *Node
 	progress func() // of the request; may be nil
-	began    time.Time
-	left     int // bytes
+	// began is the start of the request, and repeatedUntil the end of its repeated operations.
+	began, repeatedUntil time.Time
+	left                 int // bytes
 	// spent is the time that large operations have taken.
 	spent time.Duration
 
@@ -72,10 +72,7 @@ func (s *sharing) runOperation(ctx context.Context, r *Request, i int, report *R
 
 // collect sets the records of an operation, within the limits.
 func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report) error {
-	timeLeft := sharedTime - time.Since(s.began)
-	if r.Repeated > 0 {
-		timeLeft = repeatedTime - time.Since(s.began)
-	}
+	timeLeft := s.timeLeft(r, i)
 	if timeLeft < 0 {
 		return errTooSlow
 	}
@@ -85,7 +82,7 @@ func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report
 		isOverdue = s.limitLarge()
 	case i == r.Repeated-1:
 		isOverdue = limitTo(timeLeft)
-	default:
+	default: // It must not take all time of the following ones.
 		isOverdue = limitTo(timeLeft / 2)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
@@ -112,6 +109,21 @@ func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	return nil
+}
+
+// timeLeft returns the time that remains when the operation with an index is about to start. sharedTime begins after the repeated operations.
+func (s *sharing) timeLeft(r *Request, i int) time.Duration {
+	if r.Repeated <= 0 {
+		return sharedTime - time.Since(s.began)
+	}
+	left := min(r.RepeatedFor, maxRepeatedFor) - time.Since(s.began)
+	if i < r.Repeated {
+		return left
+	}
+	if i == r.Repeated {
+		s.repeatedUntil = time.Now()
+	}
+	return min(left, sharedTime-time.Since(s.repeatedUntil))
 }
 
 // limitTo returns a function that reports whether some time has passed.

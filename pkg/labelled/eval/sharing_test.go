@@ -51,11 +51,12 @@ func TestSharedRequestDefersTroubledOperations(t *testing.T) {
 		"repeated":                   {[]string{"slow", "costly", "slow"}, 3, nil, nil},
 		"only the first is repeated": {[]string{"slow", "slow", "good"}, 1, []int{1}, []int{1}},
 		"repeated, and endless":      {[]string{"endless", "slow", "endless"}, 3, []int{0, 2}, []int{0, 2}},
+		"no time for the others":     {[]string{"good", "starved", "starved", "starved", "good"}, 1, []int{4}, []int{4}},
 		"repeated, and large":        {[]string{"large", "slow"}, 2, []int{0}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := Request{Shared: true, Repeated: c.repeated}
+				r := Request{Shared: true, Repeated: c.repeated, RepeatedFor: 10 * time.Second}
 				for _, metric := range c.metrics {
 					r.Operations = append(r.Operations, Operation{Kind: Select, Matchers: matching(metric), End: 1, Scope: Scope{AllNamespaces: true}})
 				}

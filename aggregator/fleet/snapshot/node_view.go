@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"math"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -64,6 +65,30 @@ func (n NodeView) Indexed() period.Set {
 	}
 	older := n.past.Union(a.stored).Within(period.Period{To: a.horizon()})
 	return older.Union(a.indexed).Union(period.Set{{From: since, To: math.MaxInt64}})
+}
+
+// Stored returns the periods that the node's agent has listed with its values, and whether it has listed any.
+func (n NodeView) Stored() (_ period.Set, listed bool) {
+	if n.scrape == nil {
+		return nil, false
+	}
+	return n.scrape.periods, n.scrape.hasPeriods
+}
+
+// Resolution returns the sampling interval of the node's values, or 0 if it has none.
+func (n NodeView) Resolution() time.Duration {
+	if n.scrape == nil {
+		return 0
+	}
+	return n.scrape.resolution
+}
+
+// Chunks returns the single-slot chunks of the node itself and of all its pods. The caller must not modify them.
+func (n NodeView) Chunks() (own, pods [][]byte) {
+	if n.scrape == nil {
+		return nil, nil
+	}
+	return n.scrape.own, n.scrape.pods
 }
 
 // Own returns the single-slot chunk of the node itself, or nil.

@@ -1,20 +1,19 @@
 package snapshot
 
 import (
+	"cmp"
+	"context"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// prefetch is the state of the slot that is not visible yet. Under steady traffic, nodes
-// are queried before the next slot becomes visible, so that no request waits for them.
-// Snapshot.mu guards it.
+// prefetch is the state of the slot that is not visible yet. Nodes are queried before the next
+// slot becomes visible, so that no request waits for them. Snapshot.mu guards it.
 type prefetch struct {
-	first, last time.Time // first and last request of a run of slots that all had requests
-	subscribers int       // running loops over Slots
-	timer       *time.Timer
-	view        *View // not visible yet; may be nil
-	never       bool  // disables prefetching, for tests
+	timer *time.Timer
+	view  *View // not visible yet; may be nil
+	never bool  // disables prefetching, for tests
 }
 
 func (a *prefetch) stop() {
@@ -41,38 +40,40 @@ func (s *Snapshot) schedule(slot int64) {
 		return
 	}
 	next := slot + int64(s.resolution/time.Second)
-	s.prefetch.timer = time.AfterFunc(time.Until(model.Due(next, s.resolution)), s.prefetchDue)
+	s.prefetch.timer = time.AfterFunc(time.Until(model.Due(next, s.resolution)), func() { s.prefetchDue() })
 }
 
-// noteRequest records a request for the visible slot. Only steady traffic justifies a
-// prefetch; other clients send a single burst, or one request a minute. The caller holds
-// s.mu.
-func (s *Snapshot) noteRequest(slot int64) {
-	now := time.Now()
-	if slot > s.lastRequested()+int64(s.resolution/time.Second) {
-		s.prefetch.first = now
-	}
-	s.prefetch.last = now
-}
-
-// lastRequested returns the slot that was visible at the last request.
-func (s *Snapshot) lastRequested() int64 {
-	return model.NewestVisibleSlot(s.prefetch.last, s.resolution)
-}
-
-// prefetchDue starts a round for the slot that is due, if there is a subscriber or steady
-// traffic.
-func (s *Snapshot) prefetchDue() {
+// prefetchDue starts a round for the slot that is due, if that needs one. It returns the newest view, and the
+// running round or nil.
+func (s *Snapshot) prefetchDue() (*View, *round) {
 	expected := s.expected.Nodes()
+	isPaused := s.Paused != nil && s.Paused()
 	slot := model.NewestSampledSlot(time.Now(), s.resolution)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	lasting := s.prefetch.last.Sub(s.prefetch.first) >= s.resolution/3 && s.lastRequested() >= slot-int64(s.resolution/time.Second)
-	wanted := s.prefetch.subscribers > 0 || lasting
-	if s.life.Err() != nil || s.round != nil || !wanted || s.current.Load().slot >= slot {
-		return
+	v := cmp.Or(s.prefetch.view, s.current.Load())
+	canStart := s.life.Err() == nil && s.round == nil && !isPaused
+	if canStart && v.slot < slot {
+		s.start(slot, expected)
 	}
-	s.start(slot, expected)
+	return v, s.round
+}
+
+// Sampled is like [Snapshot.Current] for the newest sampled slot, which may not be visible yet; see
+// [model.NewestSampledSlot]. It is for queries of history, in which agents return that slot too.
+func (s *Snapshot) Sampled(ctx context.Context) *View {
+	slot := model.NewestSampledSlot(time.Now(), s.resolution)
+	for {
+		v, f := s.prefetchDue()
+		if f == nil || (v.slot >= slot && v.whole) {
+			return v
+		}
+		select {
+		case <-f.done:
+		case <-ctx.Done():
+			return s.Current(ctx)
+		}
+	}
 }
 
 // publish makes v the current view, or holds it back until its slot is visible. The caller

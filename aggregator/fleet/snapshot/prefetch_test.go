@@ -13,19 +13,12 @@ import (
 // until sleeps until so long after the begin of the slot.
 func until(slot int64, after time.Duration) { time.Sleep(time.Until(time.Unix(slot, 0).Add(after))) }
 
-// TestAhead: while somebody wants to know, all nodes are asked before the next slot
-// is shown, and nobody waits; whoever has asked sooner shows it no sooner.
+// After the first request, each slot has one round before it is visible, and no request waits.
 func TestAhead(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFleet("a", "b")
 		f.slow["b"] = 400 * time.Millisecond
 		s := f.eager(t)
-		before := s.Current(t.Context()).slot
-		until(before, 41*time.Second)
-		synctest.Wait()
-		if rounds, _ := f.count(); rounds != 1 {
-			t.Errorf("%d rounds for somebody who asked once", rounds)
-		}
 		slot := s.Current(t.Context()).slot
 		f.count()
 		at := func(after time.Duration, rounds int, shown int64) {
@@ -52,16 +45,32 @@ func TestAhead(t *testing.T) {
 			t.Errorf("expected %v", v.expected)
 		}
 
-		// Nobody wants to know any more: asked once in vain, and then no more.
 		until(slot, 300*time.Second)
-		if rounds, _ := f.count(); rounds != 1 {
-			t.Errorf("%d rounds, nobody wanted to know", rounds)
-		}
-		if v := s.current.Load(); v.slot != slot+45 || s.prefetch.view != nil {
-			t.Errorf("slot +%d is kept, and perhaps another one", v.slot-slot)
+		if rounds, _ := f.count(); rounds != 17 {
+			t.Errorf("%d rounds in 17 slots without a request", rounds)
 		}
 		if v := s.Current(t.Context()); v.slot != model.NewestVisibleSlot(time.Now(), resolution) {
 			t.Errorf("slot %d", v.slot)
+		}
+	})
+}
+
+func TestSampledWaitsForTheSlotThatIsNotVisibleYet(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := newFleet("a", "b")
+		f.slow["b"] = 400 * time.Millisecond
+		s := f.eager(t)
+		slot := s.Current(t.Context()).slot + 15
+		f.count()
+		until(slot, 9*time.Second)
+		if v := s.Sampled(t.Context()); v.slot != slot || missing(v) != "" {
+			t.Errorf("got slot +%d, missing %s", v.slot-slot, missing(v))
+		}
+		if v := s.Current(t.Context()); v.slot != slot-15 {
+			t.Errorf("slot +%d is visible", v.slot-slot)
+		}
+		if rounds, _ := f.count(); rounds != 1 {
+			t.Errorf("got %d rounds for one slot", rounds)
 		}
 	})
 }

@@ -61,6 +61,9 @@ type scrape struct {
 	overflow   index.Overflow
 	// stored is the time in which the node may have had samples at its last complete response.
 	stored period.Set
+	// periods are those that the response has listed, if hasPeriods is set.
+	periods    period.Set
+	hasPeriods bool
 }
 
 // wantsList reports whether the round for slot should request the node's full pod list.
@@ -135,6 +138,7 @@ func (q *request) index(a *scrape, resp *agents.Latest) {
 // changes to the index. If the response is not whole, absent pods do not count as ended.
 func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []index.Change, error) {
 	a := &scrape{keep: resp.Retention, pods: resp.Chunks, resolution: resp.Resolution, kubeletFailure: resp.KubeletFailure, local: resp.Local}
+	a.periods, a.hasPeriods = resp.Periods, resp.HasPeriods
 	var before [][]byte
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried

@@ -17,6 +17,8 @@ const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the
 const minBandsShare = 0.1; // of a chart's height; below it, each band has only a pixel or two
 const longStep = 120; // seconds; the mean of such a step can hide a spike
 const maxRows = 100;
+const maxLimit = 1000; // of /api/v1/top
+const hour = 3600; // seconds; a ranking of at most this time needs no search for peaks
 const typingPause = 400; // milliseconds before the nodes are queried for a filter
 
 // points is the number of steps that a chart has at most.
@@ -98,20 +100,24 @@ export class Breakdown {
   // forced is set if the user has changed the table.
   async load(forced = false) {
     const { page } = this, { time } = page.state, wanted = order(this.list.sort), mine = this.loading = {};
-    const rank = parameters => page.get(`top/${this.of}`, { ...this.filter, step: stepFor(time.seconds, points), ...parameters });
+    const step = stepFor(time.seconds, points);
+    const when = periodOf(time, step);
+    // With all namespaces in one response, the charts and other orders need no further ranking.
+    const limit = this.of === 'namespaces' && time.seconds <= hour ? maxLimit : maxRows;
+    const rank = parameters => page.get(`top/${this.of}`, { ...this.filter, step, ...when, ...parameters });
     // The page shows no percentile. During an update, an aggregator of ddd9cfb may reject the parameter.
     const get = parameters => rank({ ...parameters, p95: 'means' }).catch(error => error.status === 400 ? rank(parameters) : Promise.reject(error));
-    const ranked = await get({ ...period(time), ...wanted, limit: maxRows });
+    const ranked = await get({ ...wanted, limit });
     // The largest parts of a chart may be beyond the table's limit.
     const by = time.start ? 'change' : 'peak';
     const lacking = ranked.items.length < ranked.total ? Object.keys(metrics).filter(sort => sort !== wanted.sort || by !== wanted.by) : [];
-    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ ...period(time), sort, by, limit: colors.length })])));
+    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ sort, by, limit: colors.length })])));
     const q = ranked.items.length < ranked.total && this.list.filter;
-    const found = q ? await get({ ...period(time), ...wanted, q, limit: maxRows }) : ranked;
+    const found = q ? await get({ ...wanted, q, limit }) : ranked;
     // The maxima of each step take another query, which is too expensive for a whole cluster.
     const needsMaxima = ranked.step >= longStep && this.of === 'pods' && Object.keys(this.filter).length > 0;
     // Without them, the charts still have the highest peak of each part.
-    const maxima = needsMaxima ? await get({ ...period(time), ...wanted, limit: maxRows, agg: 'max' }).catch(() => ranked) : ranked;
+    const maxima = needsMaxima ? await get({ ...wanted, limit, agg: 'max' }).catch(() => ranked) : ranked;
     if (mine !== this.loading) return; // the user has changed the table
     this.maxima = maxima === ranked ? undefined : maxima;
     Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, maxima, ...more.values()].map(({ coverage }) => coverage)) });
@@ -217,6 +223,17 @@ export class Breakdown {
       { key: 'name', title: noun[0].toUpperCase() + noun.slice(1), value: row => `${row.name}/${row.namespace}`, cell: name },
       ...statColumns(time, rows, list.sort)] });
   }
+}
+
+/**
+ * The server rounds the start down to the step, so the last hour would often have one slot too many.
+ * @param {Time} time
+ * @param {number} step
+ * @returns {Record<string, number>} the parameters that select the time
+ */
+function periodOf(time, step) {
+  const isLastHour = !time.start && time.seconds === hour;
+  return isLastHour && step > resolution ? { window: hour - resolution } : period(time);
 }
 
 /**

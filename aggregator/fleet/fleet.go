@@ -14,7 +14,7 @@
 // see [batch.Run] and [Coalesced].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
-// samples, or changes that are no longer in memory.
+// samples, or changes that are no longer in memory. The [Cache] stands in for most nodes in the queries of the page's first view.
 package fleet
 
 import (
@@ -113,6 +113,8 @@ type Fleet struct {
 	Jobs    routing.Jobs
 	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
 	Router *routing.Router
+	// Cache may be nil.
+	Cache *Cache
 	// Log receives the panics of rounds. It may be nil.
 	Log *slog.Logger
 

@@ -105,16 +105,7 @@ func chooseAll(all []nodeQuery, pending []int) (order []int, own int) {
 	var copies []int
 	for _, i := range pending {
 		r := &all[i]
-		r.pieces = r.replicas.Choose(r.period)
-		if r.probe != "" {
-			if holder := r.replicas.Holder(r.probe); holder != "" {
-				r.pieces = []agents.Piece{{Agent: holder, Period: r.period}}
-			}
-		}
-		r.also = r.replicas.Supplements(r.period, r.pieces)
-		if len(r.pieces) == 0 && len(r.also) > 0 { // The node has no samples of the period.
-			r.pieces, r.also = []agents.Piece{{Agent: r.also[0], Period: r.period}}, r.also[1:]
-		}
+		r.choose()
 		switch {
 		case r.fromCopy():
 			copies = append(copies, i)
@@ -123,6 +114,20 @@ func chooseAll(all []nodeQuery, pending []int) (order []int, own int) {
 		}
 	}
 	return append(order, copies...), len(order)
+}
+
+// choose chooses the agents of the next attempt.
+func (r *nodeQuery) choose() {
+	r.pieces = r.replicas.Choose(r.period)
+	if r.probe != "" {
+		if holder := r.replicas.Holder(r.probe); holder != "" {
+			r.pieces = []agents.Piece{{Agent: holder, Period: r.period}}
+		}
+	}
+	r.also = r.replicas.Supplements(r.period, r.pieces)
+	if len(r.pieces) == 0 && len(r.also) > 0 { // The node has no samples of the period.
+		r.pieces, r.also = []agents.Piece{{Agent: r.also[0], Period: r.period}}, r.also[1:]
+	}
 }
 
 // addressee returns the agent against whose limits the attempt counts: the first holder, or else the

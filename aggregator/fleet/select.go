@@ -101,6 +101,7 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	if len(where.String()) > agents.MaxWhere {
 		where = nil
 	}
+	cached := f.Cache.readPressure(ctx, known, &p, &q)
 	run, err := f.admit(ctx, f.admissionFor(ctx, periodOf(q.From, q.To)), len(p.nodePeriods), p.timeout)
 	if err != nil {
 		return nil, err
@@ -122,6 +123,11 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	})
 	if err != nil {
 		return nil, err
+	}
+	for _, c := range cached {
+		p.nodePeriods = append(p.nodePeriods, c.NodePeriod)
+		all = append(all, c.from)
+		replies = append(replies, c.reply)
 	}
 	covered, usable, older := p.coverage(), replies[:0], false
 	var ended map[string]int64

@@ -25,7 +25,7 @@ import (
 // the [query.Grant.Refusal].
 //
 // If add rejects the record of an agent, that node is missing. If it rejects one that was computed from
-// memory, States returns its error.
+// memory, States returns its error. A ranking of namespaces may fail with [ErrCacheConflict].
 func (s *Scoped) States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error) {
 	var mu sync.Mutex
 	return s.ParallelStates(ctx, q, timeout, func(node string, record []byte) error {
@@ -121,7 +121,7 @@ func (r *statesRun) execute(ctx context.Context, timeout time.Duration) error {
 	if len(remote) == 0 {
 		return nil
 	}
-	return r.readAgents(ctx, remote, timeout)
+	return r.readRemote(ctx, remote, timeout)
 }
 
 // readKinds runs the query on the logs without a node, and reports the gaps in the watch of each kind.
@@ -171,6 +171,9 @@ func onNodes(kind state.Kind) bool {
 
 // readAgents runs the query at the agents. It uses memory for the nodes that no agent delivers.
 func (r *statesRun) readAgents(ctx context.Context, nodePeriods []statesPeriod, timeout time.Duration) error {
+	if len(nodePeriods) == 0 {
+		return nil
+	}
 	begin := r.fleet.admissionFor(ctx, periodOf(r.query.From, r.query.To-1))
 	run, err := r.fleet.admit(ctx, begin, len(nodePeriods), timeout)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -33,11 +34,14 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 	}
 	deadline := time.Now().Add(q.Timeout)
 	err = s.rank(ctx, q, deadline, respond)
+	if errors.Is(err, fleet.ErrCacheConflict) {
+		err = s.rank(fleet.Uncached(ctx), q, deadline, respond)
+	}
 	_, isTooLarge := errors.AsType[*budget.TooLargeError](err)
 	hasBounds := q.Of == top.Namespaces || q.Of == top.Workloads
 	if isTooLarge && hasBounds {
 		q.MeansOnly = true
-		err = s.rank(ctx, q, deadline, respond)
+		err = s.rank(fleet.Uncached(ctx), q, deadline, respond)
 	}
 	if large, ok := errors.AsType[*budget.TooLargeError](err); ok {
 		return query.Errorf(query.Invalid, "the ranking needs more than %s of memory, the budget of one query: use a lower limit, a longer step or a namespace", obs.Bytes(large.Limit))

@@ -1,0 +1,343 @@
+package top
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+const (
+	// CacheSeconds is the length of a [Cache]: an hour whose start is rounded down to a step of up to five minutes.
+	CacheSeconds = 3600 + 300
+	// maxCachedPods limits the pods of a cache, which take about 200 bytes each. maxCachedPodsPerNode limits one node.
+	maxCachedPods, maxCachedPodsPerNode = 500_000, 4096
+	// maxCachedNamespaces limits the namespaces of a cache, which take 4 kB each.
+	maxCachedNamespaces = 10_000
+	// trimSeconds is the interval at which a cache removes the pods that have expired.
+	trimSeconds = 300
+)
+
+var errCacheFull = errors.New("the cache of rankings is full")
+
+// A Cache holds what the rankings of nodes and namespaces need of the last [CacheSeconds]. It has the values of each
+// node and the sums of each namespace. Of a pod, it has only the sampled time and the last values, so a node cannot be
+// taken out of the sums again.
+//
+// Add and Advance must not run concurrently with any method.
+type Cache struct {
+	interval   int64         // seconds
+	window     period.Period // whole slots
+	nodes      map[string]*cachedNode
+	namespaces map[string]*cachedNamespace
+	pods       int
+
+	reader query.Reader
+	// staged and points hold the input of Add until all of it is known to be valid.
+	staged []stagedSeries
+	points []stagedPoint
+}
+
+// A slotRing has the values of both metrics for each slot of the window; see [Cache.index].
+type slotRing [][2]uint64
+
+type cachedNamespace struct {
+	name string
+	pods int
+	sums slotRing
+}
+
+type cachedNode struct {
+	// sampled has the slots in which the node or any of its pods has a sample.
+	sampled period.Set
+	own     cachedSeries
+	values  slotRing
+	pods    []cachedPod // sorted by namespace and name
+}
+
+type cachedPod struct {
+	namespace *cachedNamespace
+	name      string
+	cachedSeries
+}
+
+// A cachedSeries describes the samples of a node or a pod.
+type cachedSeries struct {
+	sampled [2]period.Set
+	last    [2]uint64
+	// starts has the samples that follow a slot without one, if their entity has started within the window.
+	starts []firstSample
+}
+
+// A firstSample has a slot, and the start time of its entity in Unix seconds.
+type firstSample struct{ slot, start int64 }
+
+// A stagedSeries has the range from..to of [Cache.points]. Its names are empty for the node itself.
+type stagedSeries struct {
+	namespace, pod string
+	from, to       int
+}
+
+type stagedPoint struct {
+	firstSample
+	has    uint32 // a bit for each metric
+	values [2]uint64
+}
+
+// NewCache returns an empty cache for a sampling interval in seconds. It returns nil unless each slot consists of
+// whole buckets, because peaks would need probes.
+func NewCache(interval int64) *Cache {
+	if interval%minBucket != 0 {
+		return nil
+	}
+	return &Cache{interval: interval, nodes: map[string]*cachedNode{}, namespaces: map[string]*cachedNamespace{}}
+}
+
+// Window returns the slots that the cache can hold.
+func (c *Cache) Window() period.Period { return c.window }
+
+func (c *Cache) slots() int64 { return CacheSeconds/c.interval + 2 }
+
+func (c *Cache) index(slot int64) int64 { return slot / c.interval % c.slots() }
+
+// Advance moves the window, so that it ends with a slot. It ignores a slot that is not later than the window.
+func (c *Cache) Advance(slot int64) {
+	before := c.window
+	if slot < before.To {
+		return
+	}
+	to := slot + c.interval
+	c.window = period.Period{From: to - c.slots()*c.interval, To: to}
+	for at := max(before.To, c.window.From); at < to; at += c.interval {
+		for _, namespace := range c.namespaces {
+			namespace.sums[c.index(at)] = [2]uint64{}
+		}
+	}
+	if to/trimSeconds != before.To/trimSeconds {
+		c.trim()
+	}
+}
+
+// trim removes all that precedes the window.
+func (c *Cache) trim() {
+	maps.DeleteFunc(c.nodes, func(_ string, n *cachedNode) bool {
+		n.sampled = trimmed(n.sampled, c.window.From)
+		n.own.trim(c.window.From)
+		for i := range n.pods {
+			n.pods[i].trim(c.window.From)
+		}
+		n.pods = slices.DeleteFunc(n.pods, func(p cachedPod) bool {
+			isExpired := len(p.sampled[cpu])+len(p.sampled[memory]) == 0
+			if isExpired {
+				p.namespace.pods--
+				c.pods--
+			}
+			return isExpired
+		})
+		return len(n.sampled) == 0
+	})
+	maps.DeleteFunc(c.namespaces, func(_ string, namespace *cachedNamespace) bool { return namespace.pods == 0 })
+}
+
+func (s *cachedSeries) trim(from int64) {
+	for m := range s.sampled {
+		s.sampled[m] = trimmed(s.sampled[m], from)
+	}
+	s.starts = slices.DeleteFunc(s.starts, func(f firstSample) bool { return f.slot < from })
+}
+
+// trimmed removes the periods that have ended by a time. It reuses the memory of the set.
+func trimmed(s period.Set, from int64) period.Set {
+	return slices.DeleteFunc(s, func(p period.Period) bool { return p.To <= from })
+}
+
+// Sampled returns the slots of a period in which a node or any of its pods has a sample.
+func (c *Cache) Sampled(node string, p period.Period) period.Set {
+	if n := c.nodes[node]; n != nil {
+		return n.sampled.Within(p)
+	}
+	return nil
+}
+
+// Timeline returns the slots of the window in which a node itself has a sample.
+func (c *Cache) Timeline(node string) period.Set {
+	if n := c.nodes[node]; n != nil {
+		return n.own.within(c.window)
+	}
+	return nil
+}
+
+// within returns the slots of a period in which any metric has a sample.
+func (s *cachedSeries) within(p period.Period) period.Set {
+	return s.sampled[cpu].Union(s.sampled[memory]).Within(p)
+}
+
+// Add adds a node's samples of some slots. The chunks must have all samples of the node and its pods in those slots. Add
+// skips the slots that the node has already. After an error, it has added nothing.
+func (c *Cache) Add(node string, slots period.Period, own, pods [][]byte) error {
+	n := cmp.Or(c.nodes[node], new(cachedNode))
+	lacking := period.Set{slots}.Within(c.window).Subtract(n.sampled)
+	if len(lacking) == 0 {
+		return nil
+	}
+	c.staged, c.points = c.staged[:0], c.points[:0]
+	if err := c.stage(model.Query{From: slots.From, To: slots.To - 1}, own, lacking); err != nil {
+		return err
+	}
+	if err := c.stage(model.Query{Pods: true, Sum: true, From: slots.From, To: slots.To - 1}, pods, lacking); err != nil {
+		return err
+	}
+	if !c.hasRoom(n) {
+		return errCacheFull
+	}
+	for _, s := range c.staged {
+		c.commit(n, s)
+	}
+	if len(n.sampled) > 0 {
+		c.nodes[node] = n
+	}
+	return nil
+}
+
+// stage decodes the response to a query, and keeps the samples of some slots.
+func (c *Cache) stage(q model.Query, chunks [][]byte, slots period.Set) error {
+	request := query.Request{Query: q}
+	result := query.Collect(&request, []query.Reply{{Chunks: chunks}}, coverage.Coverage{Expected: 1, Answered: 1})
+	c.reader.Reset(request, result, columns())
+	for series := range c.reader.Series() {
+		s := stagedSeries{from: len(c.points)}
+		if q.Pods {
+			s.namespace, s.pod = series.Namespace, series.Pod
+		}
+		for _, p := range series.Points() {
+			if !hasSlot(slots, p.Slot) {
+				continue
+			}
+			if int64(p.Interval) != c.interval {
+				return fmt.Errorf("a sample has an interval of %d s", p.Interval)
+			}
+			c.points = append(c.points, stagedPoint{firstSample{p.Slot, p.Start()}, p.Has, [2]uint64(series.Values(&p))})
+		}
+		s.to = len(c.points)
+		if s.to > s.from {
+			c.staged = append(c.staged, s)
+		}
+	}
+	if missing := result.Coverage.Missing; len(missing) > 0 {
+		return errors.New(missing[0].Err)
+	}
+	return nil
+}
+
+func (s *stagedSeries) isOfNode() bool { return s.namespace == "" && s.pod == "" }
+
+// hasRoom reports whether the staged series of a node are within the limits.
+func (c *Cache) hasRoom(n *cachedNode) bool {
+	var pods, namespaces int
+	for _, s := range c.staged {
+		if _, found := n.find(s); found || s.isOfNode() {
+			continue
+		}
+		pods++
+		if c.namespaces[s.namespace] == nil {
+			namespaces++
+		}
+	}
+	hasRoomForPods := c.pods+pods <= maxCachedPods && len(n.pods)+pods <= maxCachedPodsPerNode
+	return hasRoomForPods && len(c.namespaces)+namespaces <= maxCachedNamespaces
+}
+
+func (n *cachedNode) find(s stagedSeries) (int, bool) {
+	return slices.BinarySearchFunc(n.pods, s, func(p cachedPod, s stagedSeries) int {
+		if order := cmp.Compare(p.namespace.name, s.namespace); order != 0 {
+			return order
+		}
+		return cmp.Compare(p.name, s.pod)
+	})
+}
+
+// commit adds a staged series.
+func (c *Cache) commit(n *cachedNode, s stagedSeries) {
+	if n.values == nil {
+		n.values = make(slotRing, c.slots())
+	}
+	points := c.points[s.from:s.to]
+	series := &n.own
+	if s.isOfNode() {
+		for _, p := range points {
+			n.values[c.index(p.slot)] = p.values
+		}
+	} else {
+		pod := c.pod(n, s)
+		series = &pod.cachedSeries
+		for _, p := range points {
+			sums := &pod.namespace.sums[c.index(p.slot)]
+			sums[cpu] += p.values[cpu]
+			sums[memory] += p.values[memory]
+		}
+	}
+	for _, p := range points {
+		slot := period.Period{From: p.slot, To: p.slot + c.interval}
+		n.sampled = with(n.sampled, slot)
+		series.add(p, slot, c.window.From)
+	}
+}
+
+// pod returns the pod of a staged series, which it creates if necessary.
+func (c *Cache) pod(n *cachedNode, s stagedSeries) *cachedPod {
+	i, found := n.find(s)
+	if found {
+		return &n.pods[i]
+	}
+	namespace := c.namespaces[s.namespace]
+	if namespace == nil {
+		namespace = &cachedNamespace{name: s.namespace, sums: make(slotRing, c.slots())}
+		c.namespaces[s.namespace] = namespace
+	}
+	namespace.pods++
+	c.pods++
+	n.pods = slices.Insert(n.pods, i, cachedPod{namespace: namespace, name: s.pod})
+	return &n.pods[i]
+}
+
+// add adds the point of a slot. since is the start of the window.
+func (s *cachedSeries) add(p stagedPoint, slot period.Period, since int64) {
+	continues := hasSlot(s.sampled[cpu], slot.From-1) || hasSlot(s.sampled[memory], slot.From-1)
+	if !continues && p.start > since {
+		s.starts = append(s.starts, p.firstSample)
+	}
+	for m := range s.sampled {
+		if p.has&(1<<m) == 0 {
+			continue
+		}
+		if slot.To > s.sampled[m].Bounds().To {
+			s.last[m] = p.values[m]
+		}
+		s.sampled[m] = with(s.sampled[m], slot)
+	}
+}
+
+func hasSlot(s period.Set, at int64) bool {
+	return slices.ContainsFunc(s, func(p period.Period) bool { return p.From <= at && at < p.To })
+}
+
+// with adds a slot to a set. It reuses the memory of the set if the slot continues one of its periods.
+func with(s period.Set, slot period.Period) period.Set {
+	for i := range s {
+		if s[i].From <= slot.From && slot.To <= s[i].To {
+			return s
+		}
+		reachesNext := i+1 < len(s) && s[i+1].From <= slot.To
+		if s[i].To == slot.From && !reachesNext {
+			s[i].To = slot.To
+			return s
+		}
+	}
+	return s.Union(period.Set{slot})
+}

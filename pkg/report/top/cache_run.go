@@ -1,0 +1,204 @@
+package top
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// IsCacheable reports whether a [Cache] that has the operation's period can run it.
+func (o *Operation) IsCacheable() bool {
+	isFiltered := o.Text != "" || o.Selection != nil
+	if isFiltered || len(o.Probes) > 0 || !o.Weighted || o.validate() != nil {
+		return false
+	}
+	return o.Of == Nodes || (o.Of == Namespaces && o.buckets().width == minBucket)
+}
+
+// A CacheRun runs an operation for some nodes on a [Cache], which must not change meanwhile. Its records are
+// equivalent to those of [Operation.Run].
+type CacheRun struct {
+	cache  *Cache
+	filter *state.Filter
+	yield  func(node string, record []byte) error
+	slots  period.Period // of the operation
+	// node is reused for each node. The groups of namespaces are shared.
+	node  node
+	added map[string]bool
+}
+
+// Run begins to run a cacheable operation. It returns nil unless the cache has its period and ends with it.
+func (c *Cache) Run(o *Operation, f *state.Filter, yield func(node string, record []byte) error) *CacheRun {
+	slots := period.Period{From: (o.From + c.interval - 1) / c.interval * c.interval, To: o.End + c.interval}
+	if slots.Empty() || slots.From < c.window.From || slots.To != c.window.To {
+		return nil
+	}
+	return &CacheRun{
+		cache: c, filter: f, yield: yield, slots: slots, added: map[string]bool{},
+		node: node{Operation: o, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*group{}},
+	}
+}
+
+// Add runs the operation for a node of which the cache has all samples. It does not read the source's chunks.
+func (r *CacheRun) Add(s *state.Source) error {
+	r.added[s.Node] = true
+	cached := r.cache.nodes[s.Node]
+	if cached == nil {
+		cached = new(cachedNode)
+	}
+	n := &r.node
+	n.name = s.Node
+	n.sum = summary{}
+	clear(n.parts)
+	clear(n.workloads)
+	n.timeline = cached.own.within(r.slots)
+	n.newest = period.Period{}
+	if len(n.timeline) > 0 {
+		end := n.timeline.Bounds().To
+		n.newest = period.Period{From: end - r.cache.interval, To: end}
+	}
+	if n.Of == Nodes {
+		return r.addOwn(cached)
+	}
+	if err := n.readLog(s); err != nil {
+		return err
+	}
+	r.addPods(cached)
+	return nil
+}
+
+// addOwn yields the records of the current node for a ranking of nodes.
+func (r *CacheRun) addOwn(cached *cachedNode) error {
+	n := &r.node
+	p := n.part(key{name: n.name}, "")
+	for m := range p.tracks {
+		for _, sampled := range cached.own.sampled[m].Within(r.slots) {
+			n.addStretch(p, m, r.stretch(cached.values, m, sampled))
+		}
+	}
+	r.setUnborn(p, &cached.own)
+	return r.yieldAll(n.name, n.summaries())
+}
+
+// addPods merges the pods of the current node into their groups, without their values.
+func (r *CacheRun) addPods(cached *cachedNode) {
+	n := &r.node
+	for i := range cached.pods {
+		pod := &cached.pods[i]
+		sampled, isSelected := r.sampled(pod)
+		if !isSelected {
+			continue
+		}
+		p := n.part(key{namespace: pod.namespace.name, name: pod.name}, "")
+		for m := range p.tracks {
+			p.tracks[m] = track{sampled: sampled[m], last: float64(pod.last[m]), lastSlot: max(0, sampled[m].Bounds().To-r.cache.interval)}
+		}
+		r.setUnborn(p, &pod.cachedSeries)
+	}
+	for _, p := range n.parts {
+		n.finish(p)
+		p.group.merge(&p.summary, false)
+	}
+}
+
+// sampled returns the slots of each metric that the operation reads of a pod, and whether there are any.
+func (r *CacheRun) sampled(pod *cachedPod) (sampled [2]period.Set, isSelected bool) {
+	if !r.filter.Matches(state.Ref{Namespace: pod.namespace.name, Name: pod.name}) {
+		return sampled, false
+	}
+	for m := range sampled {
+		sampled[m] = pod.sampled[m].Within(r.slots)
+	}
+	return sampled, len(sampled[cpu])+len(sampled[memory]) > 0
+}
+
+// setUnborn sets [part.unborn] of a part that has its sampled time.
+func (r *CacheRun) setUnborn(p *part, s *cachedSeries) {
+	if len(s.starts) == 0 {
+		return
+	}
+	first := p.sampled().Bounds().From
+	if slices.ContainsFunc(s.starts, func(f firstSample) bool { return f.slot == first && f.start > r.node.From }) {
+		p.unborn = period.Period{From: r.slots.From, To: first}
+	}
+}
+
+// stretch returns the values of a metric in some slots. They are valid until the next call.
+func (r *CacheRun) stretch(ring slotRing, metric int, slots period.Period) stretch {
+	values := r.node.scratch[:0]
+	for slot := slots.From; slot < slots.To; slot += r.cache.interval {
+		values = append(values, ring[r.cache.index(slot)][metric])
+	}
+	r.node.scratch = values
+	return stretch{from: slots.From, interval: r.cache.interval, values: values}
+}
+
+func (r *CacheRun) yieldAll(node string, all []*summary) error {
+	var b []byte
+	for _, s := range all {
+		b = r.node.appendRecord(b[:0], s)
+		if err := r.yield(node, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// End yields the records of the namespaces, without a node. Their sums also have samples of the nodes that were not
+// added, so the records of all such nodes must pass through the overlap. For a ranking of nodes, that is nil.
+func (r *CacheRun) End() (*Overlap, error) {
+	n := &r.node
+	if n.Of == Nodes {
+		return nil, nil
+	}
+	overlap := &Overlap{request: &n.Request, counted: r.addOthers(), confirmed: map[string]bool{}}
+	var all []*summary
+	var sum summary
+	for _, g := range n.groups {
+		r.finish(g)
+		all = append(all, &g.summary)
+		for m := range g.tracks {
+			sum.tracks[m].sampled = sum.tracks[m].sampled.Union(g.tracks[m].sampled)
+			if n.Step > 0 {
+				sum.tracks[m].curve.merge(&g.tracks[m].curve, false)
+			}
+		}
+	}
+	return overlap, r.yieldAll("", append(all, &sum))
+}
+
+// addOthers adds the sampled time of the other nodes' pods to the groups, and returns that time by node and metric.
+func (r *CacheRun) addOthers() map[string][2]period.Set {
+	counted := map[string][2]period.Set{}
+	for name, cached := range r.cache.nodes {
+		if r.added[name] {
+			continue
+		}
+		for i := range cached.pods {
+			sampled, isSelected := r.sampled(&cached.pods[i])
+			if !isSelected {
+				continue
+			}
+			g := r.node.group(key{name: cached.pods[i].namespace.name})
+			ofNode := counted[name]
+			for m := range sampled {
+				g.tracks[m].sampled = g.tracks[m].sampled.Union(sampled[m])
+				ofNode[m] = ofNode[m].Union(sampled[m])
+			}
+			counted[name] = ofNode
+		}
+	}
+	return counted
+}
+
+// finish adds the sums of its namespace to a group.
+func (r *CacheRun) finish(g *group) {
+	for m := range g.tracks {
+		for _, sampled := range g.tracks[m].sampled {
+			g.sums[m].add(r.stretch(r.cache.namespaces[g.name].sums, m, sampled))
+		}
+		g.tracks[m].total = g.sums[m].overall.total
+	}
+	g.finish(r.node.Bounds)
+}

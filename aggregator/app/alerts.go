@@ -64,7 +64,7 @@ func (c alerting) source(cfg alert.Config, policy query.Policy, evaluator alert.
 }
 
 // wireAlerts constructs the components for alerts. requests is nil if scraping is off.
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, requests *traffic.Checks, ready func() error) (alerting, error) {
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, requests *traffic.Checks, searches alert.Companion, ready func() error) (alerting, error) {
 	if rules == nil {
 		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
 		return alerting{}, nil
@@ -75,7 +75,7 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	}
 	leaks := new(trends.LeakSearch)
 	finder := new(unusable.Finder)
-	companions := []alert.Companion{leaks}
+	companions := []alert.Companion{leaks, searches}
 	causes := []alert.Causes{finder}
 	if requests != nil {
 		companions = append(companions, requests.Failures)

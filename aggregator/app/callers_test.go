@@ -523,6 +523,7 @@ func answers(t *testing.T, selected selection, c *cluster) map[string]map[string
 		// The history of targets is not run either.
 		a.Fleet().Targets = nil
 		a.Fleet().Router = nil
+		a.Fleet().Cache = nil // It follows the snapshot that was replaced.
 		a.Fleet().Via = func(agents.ReadPlan) fleet.Agents { return c }
 		tried := map[string]bool{}
 		all[noCaller] = map[string]string{}

@@ -126,6 +126,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		PodLocations: kube.PodLocations, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
 		Inventory: inv, Via: func(r agents.ReadPlan) fleet.Agents { return client.Via(r) },
 	}
+	if !cfg.Standalone {
+		a.fleet.Cache = fleet.NewCache(a.fleet, newest.Sampled)
+	}
 	shares, err := cfg.shares()
 	if err != nil {
 		return err
@@ -195,7 +198,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		})
 		requests = checks
 	}
-	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, plane, changes.handover, checks, canQuery)
+	searches := &triage.Search{Batch: evaluator.Batch}
+	alerting, err := a.wireAlerts(cfg, rules, silences, evaluator, kube, plane, changes.handover, checks, searches, canQuery)
 	if err != nil {
 		return err
 	}
@@ -210,16 +214,15 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
-		throttled := throttling.Reader{Fleet: source}
 		objects := workloadsOf(source)
-		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Search: alerting.leaks}
+		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Logs: source, Search: alerting.leaks}
 		happened := timeline.Source{Fleet: source}
 		served := &traffic.Source{Workloads: objects, Revisions: objects, Inputs: trafficOf(source)}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{
-				Fleet: source, Throttling: throttled, Leaks: growing, Requests: requests, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-				Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing, Log: log,
+				Fleet: source, Search: searches, Leaks: growing, Requests: requests, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+				Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing,
 			},
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
 		}, source)
@@ -281,12 +284,17 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
 
+	slots := members.search.thenSlots(newest)
+	if cache := a.fleet.Cache; cache != nil {
+		a.work = append(a.work, func(ctx context.Context) { cache.Run(ctx, slots(ctx)) })
+	}
+
 	if cfg.processors != nil {
 		a.work = append(a.work, cfg.processors.Run)
 	}
 
 	// The sink.
-	from := sqlsink.Source{Fleet: all, Slots: members.search.thenSlots(newest), Resolution: cfg.Resolution, Timeout: cfg.Timeout}
+	from := sqlsink.Source{Fleet: all, Slots: slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	from.Register = func() *register.View { return inv.View().Register }
 	sink := sqlsink.New(cfg.SQL, from, log, reg)
 	if sink != nil {

@@ -19,13 +19,19 @@ func testHistoryIsTrueOrReported(t *testing.T, seed uint64) {
 	withChurn(t, 5, seed, func(c *churn) {
 		c.queries = 1
 		c.wait(time.Duration(c.random.IntN(15)) * time.Minute) // so that blocks end at any event
+		compared := 0
 		for range 12 {
 			c.wait(time.Duration(c.random.IntN(15)) * time.Second) // at any time within a slot
 			for range 1 + c.random.IntN(4)/3 {
 				c.disturb()
 			}
+			disturbed := time.Now()
 			c.wait(time.Duration(1+c.random.IntN(90)) * time.Second)
 			c.check()
+			compared += c.compareCachedAfter(disturbed)
+		}
+		if compared == 0 {
+			c.t.Error("no cached result was compared")
 		}
 		for _, name := range c.expected.Nodes() {
 			c.nodes[name].full.Store(false)

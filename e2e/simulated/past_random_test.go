@@ -83,12 +83,14 @@ func (p *past) run() {
 	for range 8 {
 		p.moveStatefulPod()
 		p.disturb()
+		disturbed := time.Now()
 		pause := repairWithin + 30*time.Second
 		if p.harsh {
 			pause = time.Second
 		}
 		p.live(pause + time.Duration(p.random.IntN(60))*time.Second)
 		p.check()
+		p.compareCachedAfter(disturbed)
 	}
 	_, down := p.agents()
 	for _, name := range down {

@@ -43,8 +43,8 @@ type Facts struct {
 	Loads   []Load
 	Memory  []Memory
 	Volumes []Volume
-	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
-	Throttling  []Throttling
+	// Throttled has the containers with at least [FewThrottled] throttled periods in the last [ThrottlingWindow].
+	Throttled   []ThrottledContainer
 	Growing     []growth.Container
 	Failures    []Failure
 	Regressions []Regression

@@ -34,14 +34,18 @@ func (t *Throttling) Exceeds(share float64) bool {
 	return t.Throttled >= FewThrottled && t.Share() > share
 }
 
-// High reports whether the counts of [ThrottlingWindow] are a problem.
-func (t *Throttling) High() bool { return t.Exceeds(ThrottledShare) }
+// A ThrottledContainer has the share of a container's periods that were throttled.
+type ThrottledContainer struct {
+	Pod       Name
+	Container string
+	Share     float64
+}
 
 // throttled finds the containers that their CPU limit slows down.
 func throttled(f *Facts) (all []Problem) {
-	for _, t := range f.Throttling {
+	for _, t := range f.Throttled {
 		o := f.Pods[t.Pod]
-		if o == nil || !f.active(o) || !t.High() {
+		if o == nil || !f.active(o) || t.Share <= ThrottledShare {
 			continue
 		}
 		limit := limitOf(o, t.Container, "cpu")
@@ -49,7 +53,7 @@ func throttled(f *Facts) (all []Problem) {
 			continue
 		}
 		p := aboutPod(t.Pod, o, t.Container, Throttled, Warning)
-		p.weight = t.Share()
+		p.weight = min(1, t.Share)
 		p.Detail = fmt.Sprintf("Container %s was throttled in %s of its CPU periods in the last %d minutes: raise or remove its CPU limit of %s.",
 			t.Container, percent(p.weight), ThrottlingWindow/60, millicores(limit))
 		all = append(all, p)

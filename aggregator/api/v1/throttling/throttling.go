@@ -1,5 +1,4 @@
-// Package throttling finds the containers that their CPU limits have slowed down, for problems and
-// recommendations.
+// Package throttling finds the containers that their CPU limits have slowed down, for recommendations.
 //
 // Nodes return only the containers with many throttled periods. Only the nodes of those are then
 // queried for all their periods, so a fleet without throttling returns no series.

@@ -86,11 +86,12 @@ func commonNamespace(pods []workload.PodName) string {
 }
 
 // Leaks returns the containers with a limit whose memory grows steadily now. An empty namespace selects all. limitOf
-// returns a container's memory limit in bytes, or 0. lacks describes what is missing without naming a node, or is empty.
+// returns a container's memory limit in bytes, or 0, which it must be for the pods that are not selected or that the caller
+// may not see. needs reports whether a node may have a selected pod. lacks describes what is missing without naming a node, or is empty.
 //
 // Nodes return only the containers whose anonymous memory has risen in the last hour. The kernel reclaims a growing
 // cache of files instead of killing the container.
-func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, timeout time.Duration) (
+func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, needs func(node string) bool, timeout time.Duration) (
 	all []growth.Container, lacks string, err error,
 ) {
 	r := s.newReader(time.Now(), timeout)
@@ -113,7 +114,7 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 		pods = append(pods, c.pod)
 	}
 	all, covered, err := s.growthOf(ctx, containers.With(model.AnyOf(model.NodeLabel, nodes...)), apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
-	if !risen.whole || !covered.Whole() {
+	if slices.ContainsFunc(risen.lacking, needs) || !covered.Whole() {
 		lacks = "the history of the memory of some pods is incomplete"
 	}
 	all = slices.DeleteFunc(all, func(c growth.Container) bool {

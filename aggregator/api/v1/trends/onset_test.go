@@ -2,6 +2,7 @@ package trends
 
 import (
 	"context"
+	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,9 +10,12 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // A digitEvaluator returns one series, with a digit for each of the last steps. A space is a gap.
@@ -33,6 +37,20 @@ func (e *digitEvaluator) Range(context.Context, string, time.Time, time.Time, ti
 		}
 	}
 	return &promql.Result{Value: prom.Matrix{series}, Coverage: coverage.Coverage{Unwatched: e.unwatched}}, nil
+}
+
+// States returns the log of a pod with a digit for the restarts at each step.
+func (e *digitEvaluator) States(_ context.Context, _ states.Query, _ time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	h := state.History{Ref: state.Ref{Kind: state.KindPod}}
+	for i, digit := range e.digits {
+		pod := &state.Pod{Spec: new(state.PodSpec), Containers: []state.ContainerStatus{{Name: "app", Restarts: digit - '0'}}}
+		h.Versions = append(h.Versions, state.Version{At: e.timeOf(i), Object: &state.Object{Pod: pod}})
+	}
+	record, err := json.Marshal(state.Log{Histories: []state.History{h}})
+	if err != nil {
+		return coverage.Coverage{}, err
+	}
+	return coverage.Coverage{Unwatched: e.unwatched}, add("n1", record)
 }
 
 func TestOnset(t *testing.T) {
@@ -71,7 +89,7 @@ func TestOnset(t *testing.T) {
 				if tt.want != unknown {
 					want = e.timeOf(tt.want)
 				}
-				s := Source{Evaluator: e}
+				s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: e, Logs: e}
 				p := problems.Problem{Type: tt.problem, Namespace: "shop", Name: "a", Container: "app", Node: "n1"}
 				if got, err := s.Onset(t.Context(), &p, created, time.Second); got != want || err != nil {
 					t.Errorf("got %d, %v, want %d", got, err, want)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // searchEvery is the interval of a [LeakSearch]. A leak takes an hour to show.
@@ -27,7 +27,8 @@ type rising struct {
 	at time.Time
 	// rates are in bytes per second.
 	rates map[labels.Labels]float64
-	whole bool
+	// lacking is as in [problems.LackingNodes].
+	lacking []string
 }
 
 func risingQuery(of model.Matchers) string {
@@ -46,7 +47,7 @@ func (s *LeakSearch) accept(at time.Time, r promql.BatchResult) {
 	found := &rising{at: at}
 	if r.Err == nil {
 		found.rates = valuesOf(r.Result)
-		found.whole = r.Result.Coverage.Whole()
+		found.lacking = problems.LackingNodes(&r.Result.Coverage)
 	}
 	s.last.Store(found)
 }
@@ -62,17 +63,11 @@ func (s *LeakSearch) recent() *rising {
 	return nil
 }
 
-// findRising returns the containers of a namespace, or of all, whose memory has risen.
+// findRising returns containers whose memory has risen, including all of a namespace unless that is empty. The
+// result of the rules' round also has those of namespaces that the caller may not see.
 func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*rising, error) {
-	grant, err := s.Policy.Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: namespace})
-	if err != nil {
-		return nil, err
-	}
-	// The namespaces of a team are on fewer nodes, so their own search is quick and may lack nothing.
-	if _, seesAll := grant.Namespaces(); namespace == "" && (seesAll || query.CallerOf(ctx) == nil) {
-		if found := s.Search.recent(); found != nil {
-			return found, nil
-		}
+	if found := s.Search.recent(); found != nil {
+		return found, nil
 	}
 	of := containers
 	if namespace != "" {
@@ -80,5 +75,9 @@ func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*
 	}
 	rates := r.values(ctx, risingQuery(of))
 	covered, err := r.finish()
-	return &rising{at: r.at, rates: rates, whole: covered.Whole()}, err
+	found := &rising{at: r.at, rates: rates}
+	if !covered.Whole() {
+		found.lacking = []string{""}
+	}
+	return found, err
 }

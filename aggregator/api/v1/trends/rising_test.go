@@ -26,7 +26,8 @@ func (slowEvaluator) Instant(context.Context, string, time.Time, promql.Options)
 
 func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 	complete := promql.BatchResult{Result: &promql.Result{Value: prom.Vector{}}}
-	partial := promql.BatchResult{Result: &promql.Result{Value: prom.Vector{}, Coverage: coverage.Coverage{Expected: 2, Answered: 1}}}
+	lacking := coverage.Coverage{Expected: 2, Answered: 1, Missing: []coverage.Missing{{Node: "down"}}}
+	partial := promql.BatchResult{Result: &promql.Result{Value: prom.Vector{}, Coverage: lacking}}
 	for name, c := range map[string]struct {
 		result    promql.BatchResult
 		age       time.Duration
@@ -39,7 +40,7 @@ func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 		"incomplete":    {result: partial, warns: true},
 		"outdated":      {result: complete, age: time.Hour, queries: true},
 		"failed":        {result: promql.BatchResult{Err: errors.New("no time")}, queries: true},
-		"one namespace": {result: partial, namespace: "shop", queries: true},
+		"one namespace": {result: partial, namespace: "shop"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -49,7 +50,8 @@ func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 				if _, accept := s.Search.Due(time.Now()); (accept != nil) != (c.age >= searchEvery) {
 					t.Errorf("the next search is due: %t", accept != nil)
 				}
-				_, lacks, err := s.Leaks(t.Context(), c.namespace, nil, time.Second)
+				needs := func(string) bool { return c.namespace == "" }
+				_, lacks, err := s.Leaks(t.Context(), c.namespace, nil, needs, time.Second)
 				if (err != nil) != c.queries || (lacks != "") != c.warns {
 					t.Errorf("got the warning %q and the error %v", lacks, err)
 				}
@@ -77,7 +79,7 @@ func TestLeaksAreCheckedOnlyOnTheirNodes(t *testing.T) {
 	growing := prom.Sample{Metric: labels.FromStrings("node", "worker7", "namespace", "shop", "pod", "cart", "container", "app"), F: 1e5}
 	s.Search.accept(time.Now(), promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
 	limitOf := func(problems.Name, string) float64 { return 1e9 }
-	if _, _, err := s.Leaks(t.Context(), "", limitOf, time.Minute); err != nil || len(evaluator.queries) == 0 {
+	if _, _, err := s.Leaks(t.Context(), "", limitOf, nil, time.Minute); err != nil || len(evaluator.queries) == 0 {
 		t.Fatalf("%d queries, error %v", len(evaluator.queries), err)
 	}
 	for _, text := range evaluator.queries {

@@ -33,6 +33,8 @@ type Source struct {
 	// Policy decides whether a request is refused. Evaluator must apply the same policy.
 	Policy    query.Policy
 	Evaluator Evaluator
+	// Logs must apply it too.
+	Logs Logs
 	// Search may be nil.
 	Search *LeakSearch
 }

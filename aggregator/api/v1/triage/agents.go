@@ -1,11 +1,9 @@
 package triage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -18,81 +16,33 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// fetchedMaxAge is how long a result of the agents is used. The kubelet measures volumes once a minute.
-const fetchedMaxAge = time.Minute
-
-// fetched holds the facts that only agents have. Callers with the same namespaces share it, so its
-// notes name no node.
-type fetched struct {
-	kills     []events.Event
-	volumes   []problems.Volume
-	throttled []problems.Throttling
-	// These explain what is missing, or are empty.
-	noKills, noVolumes, noThrottling string
-}
-
-// readAgents reads the full volumes, the throttling and the past OOM kills. A failure leaves the other checks intact.
+// readAgents reads the past OOM kills, the full volumes and the throttling. A failure leaves the other checks intact.
 func (r *run) readAgents(ctx context.Context) error {
 	if r.pods.Empty() {
 		return nil
 	}
-	f, err := r.fetches.get(ctx, r.pods.Key(), fetchedMaxAge, r.deadline, func() (f fetched, keep bool) {
-		var wg sync.WaitGroup
-		var killsErr, volumesErr, throttlingErr error
-		wg.Go(func() {
-			killsErr = obs.Guard(r.Log, func() (err error) {
-				f.kills, f.noKills, err = r.fetchKills(ctx)
-				return err
-			})
-		})
-		wg.Go(func() {
-			throttlingErr = obs.Guard(r.Log, func() (err error) {
-				f.throttled, f.noThrottling, err = r.fetchThrottling(ctx)
-				return err
-			})
-		})
-		f.volumes, f.noVolumes, volumesErr = r.fetchVolumes(ctx)
-		wg.Wait()
-		f.noKills, f.noVolumes = describe(f.noKills, killsErr), describe(f.noVolumes, volumesErr)
-		f.noThrottling = describe(f.noThrottling, throttlingErr)
-		r.fetchFailed = cmp.Or(killsErr, volumesErr, throttlingErr) != nil
-		return f, !r.fetchFailed && r.request.Timeout >= r.Timeout
-	})
+	hasPods := r.Fleet.Unrecorded(state.KindPod) == nil // Otherwise, readStates has reported the checks that need them.
+	if hasPods {
+		r.readKills(ctx)
+	}
+	found, err := r.Search.recent(ctx, r.deadline, r.request.Timeout >= r.Timeout)
 	if errors.Is(err, errLate) {
-		const why = "the agents did not respond within the timeout"
-		f, err = fetched{noKills: why, noVolumes: why, noThrottling: why}, nil
-		r.fetchFailed = true
-	}
-	r.facts.Kills, r.facts.Volumes, r.facts.Throttling = f.kills, f.volumes, f.throttled
-	if f.noKills != "" {
-		r.skip(f.noKills, problems.OOMKill)
-	}
-	if f.noVolumes != "" {
-		r.skip(f.noVolumes, problems.VolumeFull)
-	}
-	if f.noThrottling != "" {
-		r.skip(f.noThrottling, problems.Throttled)
-	}
-	return err
-}
-
-// describe returns the note, unless there is an error. Only a [query.Error] may be shown to clients.
-func describe(note string, err error) string {
-	if e, ok := errors.AsType[*query.Error](err); ok {
-		return e.Message
+		r.skip("the agents did not respond within the timeout", problems.VolumeFull, problems.Throttled)
+		return nil
 	}
 	if err != nil {
-		return "the query to the agents failed"
+		return err
 	}
-	return note
+	r.readVolumes(found)
+	if hasPods {
+		r.readThrottling(found[throttlingSearch])
+	}
+	return nil
 }
 
-// fetchKills finds the kills that the current states no longer show: those of deleted pods, and
+// readKills reads the events of the kills that the current states no longer show: those of deleted pods, and
 // those before a container's last restart.
-func (r *run) fetchKills(ctx context.Context) (kills []events.Event, note string, err error) {
-	if r.Fleet.Unrecorded(state.KindPod) != nil {
-		return nil, "", nil // readStates has reported it
-	}
+func (r *run) readKills(ctx context.Context) {
 	during := period.Period{From: r.facts.Now - problems.Window, To: r.facts.Now + 1}
 	q := states.Query{
 		Filter: state.Filter{
@@ -102,22 +52,20 @@ func (r *run) fetchKills(ctx context.Context) (kills []events.Event, note string
 		Events: &events.Request{Period: during, Types: []events.Type{events.OOMKill}, Limit: events.MaxLimit},
 	}
 	var list events.List
-	covered, err := r.Fleet.States(ctx, q, time.Until(r.deadline), func(_ string, record []byte) error { return list.Add(record, events.MaxLimit) })
+	add := func(_ string, record []byte) error { return list.Add(record, events.MaxLimit) }
+	covered, err := r.Fleet.States(ctx, q, time.Until(r.deadline)/2, add)
+	r.facts.Kills = list.Events
+	public, isPublic := errors.AsType[*query.Error](err) // Only such an error may be shown to clients.
 	switch {
+	case isPublic:
+		r.skip(public.Message, problems.OOMKill)
+	case err != nil:
+		r.skip("the query to the agents failed", problems.OOMKill)
 	case list.Total > len(list.Events):
-		note = fmt.Sprintf("only the last %d of %d kills were read", len(list.Events), list.Total)
+		r.skip(fmt.Sprintf("only the last %d of %d kills were read", len(list.Events), list.Total), problems.OOMKill)
 	case len(covered.Missing) > 0:
-		note = "the last hour of " + obs.Count(len(covered.Missing), "node") + " could not be read, so earlier kills may be missing"
+		r.skip("the last hour of "+obs.Count(len(covered.Missing), "node")+" could not be read, so earlier kills may be missing", problems.OOMKill)
 	case !covered.WholeExceptSampleGaps():
-		note = "a part of the last hour is not recorded, so earlier kills may be missing"
+		r.skip("a part of the last hour is not recorded, so earlier kills may be missing", problems.OOMKill)
 	}
-	return list.Events, note, err
-}
-
-func (r *run) fetchThrottling(ctx context.Context) (all []problems.Throttling, note string, err error) {
-	if r.Fleet.Unrecorded(state.KindPod) != nil {
-		return nil, "", nil // readStates has reported it
-	}
-	during := period.Period{From: r.facts.Now - problems.ThrottlingWindow, To: r.facts.Now}
-	return r.Throttling.Read(ctx, r.request.Namespace, during, time.Until(r.deadline))
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
@@ -16,14 +18,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
-	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -40,13 +41,12 @@ type cluster struct {
 	index        map[string]int
 	each         int // pods per node and namespace
 	down         string
-	throttling   []problems.Throttling
-	noThrottling string
-	selects      atomic.Int32
+	throttling   promql.BatchResult
+	searches     atomic.Int32
 }
 
 func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
-	c, reg := &cluster{each: each, index: map[string]int{}}, prometheus.NewRegistry()
+	c, reg := &cluster{each: each, index: map[string]int{}, throttling: resultOf(nil, coverage.Coverage{})}, prometheus.NewRegistry()
 	var objects []changelog.Change
 	for i := range nodes {
 		name := fmt.Sprintf("node-%0*d", len(fmt.Sprint(nodes-1)), i)
@@ -66,7 +66,7 @@ func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
 		c.fleet.Recorder.Replace(kind, nil)
 	}
 	return c, &Source{
-		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Throttling: c, Resolution: resolution,
+		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Search: &Search{Batch: c.Batch}, Resolution: resolution,
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 100, Memory: 100} },
 	}
 }
@@ -124,8 +124,6 @@ func (c *cluster) sample(node string, slot int64, of model.PodRef, container str
 	}
 	s := model.Sample{Name: container}
 	s.Set(model.WorkingSet, used)
-	s.Set(model.FSCapacity, 100)
-	s.Set(model.FSAvailable, 100-used)
 	b := chunk.NewBuilder(chunk.Header{Pod: of, Block: model.BlockOf(slot), Resolution: resolution})
 	if err := b.Append(slot, []model.Sample{s}); err != nil {
 		panic(err)
@@ -152,18 +150,6 @@ func (c *cluster) Latest(ctx context.Context, node string, q wire.Latest, _ func
 	return l, c.Probe(ctx, node)
 }
 
-// Select returns the volumes of all namespaces, whichever the query selects.
-func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func(int) bool) (query.Reply, error) {
-	c.selects.Add(1)
-	reply := query.Reply{Node: node}
-	for _, namespace := range namespaces {
-		if q.Volumes && c.index[node] == 0 {
-			reply.Chunks = append(reply.Chunks, c.sample(node, q.To-q.To%15-60, model.PodRef{Namespace: namespace, Name: namespace + "-data"}, ""))
-		}
-	}
-	return reply, c.Probe(ctx, node)
-}
-
 // States serves an agent that has stored nothing.
 func (c *cluster) States(_ context.Context, node string, q *states.Query, tail agents.Tail, _ func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
 	log := tail(true).Log
@@ -171,7 +157,23 @@ func (c *cluster) States(_ context.Context, node string, q *states.Query, tail a
 	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
 }
 
-// Read implements [Throttling].
-func (c *cluster) Read(context.Context, string, period.Period, time.Duration) ([]problems.Throttling, string, error) {
-	return c.throttling, c.noThrottling, nil
+// Batch returns the results of a search.
+func (c *cluster) Batch(context.Context, []promql.Query) []promql.BatchResult {
+	c.searches.Add(1)
+	var covered coverage.Coverage
+	if c.down != "" {
+		covered.Missing = []coverage.Missing{{Node: c.down}}
+	}
+	volumes := func(value float64) promql.BatchResult {
+		var all engine.Vector
+		for _, namespace := range namespaces {
+			all = append(all, engine.Sample{Metric: labels.FromStrings("namespace", namespace, claimLabel, namespace+"-data", "node", c.nodes[0]), F: value})
+		}
+		return resultOf(all, covered)
+	}
+	return []promql.BatchResult{spaceSearch: volumes(0.05), availableSearch: volumes(5), inodesSearch: resultOf(nil, covered), throttlingSearch: c.throttling}
+}
+
+func resultOf(series engine.Vector, covered coverage.Coverage) promql.BatchResult {
+	return promql.BatchResult{Result: &promql.Result{Value: series, Coverage: covered}}
 }

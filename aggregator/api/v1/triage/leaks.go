@@ -14,7 +14,7 @@ const leaksMaxAge = 5 * time.Minute
 
 // Leaks finds the containers whose memory grows. *trends.Source implements it.
 type Leaks interface {
-	Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, timeout time.Duration) (
+	Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, needs func(node string) bool, timeout time.Duration) (
 		all []growth.Container, lacks string, err error)
 }
 
@@ -30,7 +30,7 @@ func (r *run) readLeaks(ctx context.Context) error {
 		return nil
 	}
 	found, err := r.leaks.get(ctx, r.pods.Key(), leaksMaxAge, r.deadline, func() (foundLeaks, bool) {
-		growing, lacks, err := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LeakLimit, time.Until(r.deadline))
+		growing, lacks, err := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LeakLimit, r.needs, time.Until(r.deadline))
 		if err != nil {
 			growing, lacks = nil, "the search for growing memory failed or timed out, and is repeated within 5 minutes"
 		}

@@ -1,15 +1,13 @@
 // Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
 //
-// The current states and the newest samples are in memory. Only volumes, throttling, leaks and past OOM kills need
-// requests to agents, and their results are cached. The checks visit all pods, so the requests
-// of one slot share their result.
+// The current states and the newest samples are in memory, and past OOM kills in the fleet's cache. The searches for full
+// volumes, throttling and leaks join the rules' round. A request therefore queries agents only about single pods and volumes.
 package triage
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -41,11 +39,6 @@ type Fleet interface {
 	Policy() query.Policy
 }
 
-// Throttling finds throttled containers. throttling.Reader implements it.
-type Throttling interface {
-	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error)
-}
-
 // Alerts returns the firing alerts that the caller may see. alerts.Source implements it.
 type Alerts interface {
 	Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error)
@@ -53,8 +46,8 @@ type Alerts interface {
 
 // A Source serves queries for problems. It is safe for concurrent use, and must not be copied.
 type Source struct {
-	Fleet      Fleet
-	Throttling Throttling
+	Fleet  Fleet
+	Search *Search
 	// Leaks, Onsets, Requests and Alerts may be nil.
 	Leaks    Leaks
 	Onsets   Onsets
@@ -70,13 +63,10 @@ type Source struct {
 	Shortages func() ([]problems.Shortage, error)
 	// APIServer, if not nil, returns what cannot be read from the API server.
 	APIServer func() problems.APIServer
-	// Log receives panics. It may be nil.
-	Log *slog.Logger
 
-	fetches  cache[fetched]
-	leaks    cache[foundLeaks]
-	onsets   cache[int64]
-	findings cache[finding]
+	leaks  cache[foundLeaks]
+	onsets cache[int64]
+	turns  turns
 }
 
 // A run is one query.
@@ -91,8 +81,8 @@ type run struct {
 	covered   coverage.Coverage
 	unchecked []problems.Unchecked
 	alerting  *problems.Alerting
-	// fetchFailed is set if a query to the agents has failed.
-	fetchFailed bool
+	// hosts caches the nodes of the selected pods.
+	hosts map[string]bool
 	// alertsUnchecked is set if the alerts have not been restored yet.
 	alertsUnchecked bool
 }
@@ -110,15 +100,64 @@ func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.L
 		return problems.List{}, coverage.Coverage{}, err
 	}
 	r.deadline = r.deadline.Add(time.Since(began)) // The wait for restored alerts has its own limit.
-	found, err := r.findShared(ctx)
+	list, err := r.find(ctx)
 	if err != nil {
 		return problems.List{}, coverage.Coverage{}, err
 	}
-	found.list.Alerting = r.alerting
-	r.covered = found.covered
+	list.Alerting = r.alerting
 	r.covered.LeftOut = r.leftOut()
-	err = r.explain(ctx, found.list.Problems)
-	return found.list, r.covered, err
+	err = r.explain(ctx, list.Problems)
+	return list, r.covered, err
+}
+
+// find reads all facts but the alerts, and runs the checks.
+func (r *run) find(ctx context.Context) (problems.List, error) {
+	if r.selectsAll() {
+		leave, err := r.turns.enter(ctx, r.deadline)
+		if err != nil {
+			return problems.List{}, err
+		}
+		defer leave()
+	}
+	steps := []func(context.Context) error{
+		r.readStates, r.readWorkloads, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRequests,
+	}
+	for _, read := range steps {
+		if err := read(ctx); err != nil {
+			return problems.List{}, err
+		}
+	}
+	r.readShortages()
+	if r.alertsUnchecked {
+		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
+	}
+	list := problems.Find(&r.facts, r.request.Limit)
+	r.addOnsets(ctx, list.Problems)
+	list.Unchecked = r.unchecked
+	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && r.covered.AllWatched()
+	return list, nil
+}
+
+// selectsAll reports whether the request is for all namespaces, and the caller may see them.
+func (r *run) selectsAll() bool { return r.request.Namespace == "" && r.pods.SeesAll() }
+
+// needs reports whether the selected pods may depend on a node. An empty name stands for any node.
+func (r *run) needs(node string) bool {
+	if node == "" || r.selectsAll() || !r.covered.AllWatched() {
+		return true
+	}
+	return r.nodesOfPods()[node]
+}
+
+func (r *run) nodesOfPods() map[string]bool {
+	if r.hosts == nil {
+		r.hosts = map[string]bool{}
+		for _, o := range r.facts.Pods {
+			r.hosts[o.Pod.Node] = true
+		}
+		delete(r.hosts, "")
+	}
+	return r.hosts
 }
 
 // skip records that some checks are incomplete. Checks with the same reason share an entry.

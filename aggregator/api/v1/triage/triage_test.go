@@ -12,9 +12,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+	engine "github.com/prometheus/prometheus/promql"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -86,56 +91,53 @@ func TestCallersSeeTheirOwnProblems(t *testing.T) {
 	})
 }
 
-func TestAgentsAreQueriedOnceAMinute(t *testing.T) {
+func TestRequestsSearchOnlyIfNoRoundHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := troubled(t, 3)
-		for range 8 {
-			for range 5 {
-				go report(t.Context(), s, "")
+		requestFor := func(d time.Duration) (searches int32) {
+			for range d / resolution {
+				for range 5 {
+					go report(t.Context(), s, "")
+				}
+				time.Sleep(resolution)
 			}
-			time.Sleep(15 * time.Second)
+			return c.searches.Swap(0)
 		}
-		if got := c.selects.Load(); got != 2*3 {
-			t.Errorf("got %d requests for volumes to 3 nodes in 2 minutes, want 6", got)
+		if got := requestFor(2 * time.Minute); got != 2 {
+			t.Errorf("got %d searches in 2 minutes without a round", got)
+		}
+		queries, accept := s.Search.Due(time.Now())
+		accept(slices.Repeat([]promql.BatchResult{{Err: errors.New("no time")}}, len(queries)))
+		if got := report(t.Context(), s, ""); !strings.HasSuffix(got, "not [volume_full], not [throttled]") {
+			t.Errorf("after a failed round: got %s", got)
+		}
+		if got := requestFor(searchMaxAge); got != 0 {
+			t.Errorf("got %d searches after a round", got)
+		}
+		if got := report(t.Context(), s, ""); !strings.Contains(got, "volume_full shop-data") {
+			t.Errorf("the outdated round is still used: %s", got)
 		}
 	})
 }
 
-// firing implements [Alerts].
-type firing []problems.Firing
-
-func (f firing) Problems(context.Context, string) ([]problems.Firing, *problems.Alerting, error) {
-	return f, nil, nil
-}
-
-func TestRequestsOfASlotShareTheChecks(t *testing.T) {
+func TestConcurrentChecksAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s := troubled(t, 1)
-		checks := 0
-		s.Allocatable = func(string) model.Resources {
-			checks++
-			return model.Resources{}
-		}
-		first := report(t.Context(), s, "")
-		slot := model.NewestVisibleSlot(time.Now(), resolution)
-		for model.NewestVisibleSlot(time.Now(), resolution) == slot {
-			if got := report(t.Context(), s, ""); got != first || checks != 1 {
-				t.Fatalf("after %d checks: got %s, want %s", checks, got, first)
+		for range maxTurns {
+			leave, err := s.turns.enter(t.Context(), time.Now())
+			if err != nil {
+				t.Fatal(err)
 			}
-			time.Sleep(time.Second)
+			defer leave()
 		}
-		report(t.Context(), s, "")
-		if checks != 2 {
-			t.Errorf("got %d checks in two slots", checks)
-		}
-		s.Alerts = firing{{Name: "ShopDown"}}
-		if got := report(t.Context(), s, ""); !strings.Contains(got, "alert") {
-			t.Errorf("the new alert is missing: %s", got)
+		all, one := report(t.Context(), s, ""), report(t.Context(), s, "shop")
+		if !strings.Contains(all, "too many requests") || !strings.Contains(one, "oom_kill") {
+			t.Errorf("got %q for the cluster, and %q for a namespace", all, one)
 		}
 	})
 }
 
-func TestSharedChecksRespectRights(t *testing.T) {
+func TestChecksRespectRights(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := troubled(t, 2)
 		c.down = "node-1"
@@ -182,25 +184,29 @@ func TestAlertsAreUncheckedUntilRestored(t *testing.T) {
 }
 
 func TestThrottling(t *testing.T) {
-	counts := func(pod string, throttled, periods float64) problems.Throttling {
-		return problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Throttled: throttled, Periods: periods}
+	throttled := func(namespace, pod string) promql.BatchResult {
+		l := labels.FromStrings("namespace", namespace, "pod", pod, "container", "app")
+		return resultOf(engine.Vector{{Metric: l, F: 0.8}}, coverage.Coverage{})
+	}
+	off := func(node string) promql.BatchResult {
+		return resultOf(nil, coverage.Coverage{Expected: 3, Answered: 3, Uncollected: []coverage.Absence{{Node: node, Why: "it is off"}}})
 	}
 	const found = "shop-1: Container app was throttled in 80 % of its CPU periods in the last 5 minutes: raise or remove its CPU limit of 200m."
 	for name, tt := range map[string]struct {
-		counts      []problems.Throttling
-		lacks, want string
+		result promql.BatchResult
+		want   string
 	}{
-		"throttled":     {counts: []problems.Throttling{counts("shop-1", 2400, 3000)}, want: found},
-		"a quarter":     {counts: []problems.Throttling{counts("shop-1", 750, 3000)}},
-		"a short burst": {counts: []problems.Throttling{counts("shop-1", 40, 50)}},
-		"a deleted pod": {counts: []problems.Throttling{counts("shop-gone", 2400, 3000)}},
-		"source off":    {lacks: "it is off", want: "[throttled]: it is off"},
+		"throttled":            {result: throttled("shop", "shop-1"), want: found},
+		"another namespace":    {result: throttled("vault", "vault-1")},
+		"a deleted pod":        {result: throttled("shop", "shop-gone")},
+		"source off":           {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
+		"source off elsewhere": {result: off("node-without-shop")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, s := troubled(t, 2)
-				c.throttling, c.noThrottling = tt.counts, tt.lacks
-				list, covered, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: 5 * time.Second})
+				c.throttling = tt.result
+				list, covered, err := s.Select(t.Context(), apiv1.ProblemRequest{Namespace: "shop", Limit: 100, Timeout: 5 * time.Second})
 				var got strings.Builder
 				for _, p := range list.Problems {
 					if p.Type == problems.Throttled {
@@ -220,13 +226,13 @@ func TestThrottling(t *testing.T) {
 
 func TestCacheSharesOnlyWholeResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c cache[fetched]
+		var c cache[int]
 		var calls atomic.Int32
 		get := func(ctx context.Context, keep bool, timeout time.Duration) error {
-			_, err := c.get(ctx, "", time.Minute, time.Now().Add(timeout), func() (fetched, bool) {
+			_, err := c.get(ctx, "", time.Minute, time.Now().Add(timeout), func() (int, bool) {
 				calls.Add(1)
 				time.Sleep(2 * time.Second)
-				return fetched{}, keep
+				return 0, keep
 			})
 			return err
 		}
@@ -251,7 +257,6 @@ func BenchmarkSelect(b *testing.B) {
 	report(b.Context(), s, "")
 	b.ReportAllocs()
 	for b.Loop() {
-		clear(s.findings.entries)
 		if got := report(b.Context(), s, ""); !slices.Contains(strings.Split(got, ", "), "near_memory_limit shop-0") {
 			b.Fatal(got)
 		}

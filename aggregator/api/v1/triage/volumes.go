@@ -1,129 +1,103 @@
 package triage
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
-	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-const (
-	// volumeSlots is how far back a volume's newest sample may be. Agents read volumes every fourth slot,
-	// so one reading may fail.
-	volumeSlots = 10
-	// maxVolumes limits the full volumes of a result.
-	maxVolumes = 1000
-	// inodeHistory is how far back a free inode proves that a volume has a limit of inodes, in seconds. The
-	// alert VolumeAlmostOutOfInodes has the same window.
-	inodeHistory = 24 * 3600
-	// inodeStep is the step in which that history is read, in seconds.
-	inodeStep = 3600
-)
+// volumeSlots is how old a volume's newest sample may be. Agents read volumes every fourth slot, so one reading may fail.
+const volumeSlots = 10
 
-// The columns of a volume's sample. Each total follows its free part.
-const (
-	availableColumn = iota
-	capacityColumn
-	freeInodesColumn
-	inodesColumn
-	usedColumn
-)
+const claimLabel = "persistentvolumeclaim"
 
-// volumeRequest returns a request for the samples of volumes in the last seconds.
-func (r *run) volumeRequest(seconds int64) query.Request {
-	return query.Request{Timeout: time.Until(r.deadline), Query: model.Query{
-		Pods: true, Volumes: true, Namespace: r.request.Namespace, From: r.facts.Now - seconds, To: r.facts.Now,
-	}}
+// ofVolumes selects a metric of each volume, as the built-in alerts do.
+func ofVolumes(metric string) string {
+	return fmt.Sprintf("max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_%s)", metric)
 }
 
-func (r *run) fetchVolumes(ctx context.Context) (full []problems.Volume, note string, err error) {
-	columns := []model.Metric{
-		availableColumn: model.FSAvailable, capacityColumn: model.FSCapacity,
-		freeInodesColumn: model.FSInodesFree, inodesColumn: model.FSInodes, usedColumn: model.FSUsed,
-	}
-	total := 0
-	covered, err := r.read(ctx, r.volumeRequest(volumeSlots*int64(r.Resolution/time.Second)), columns, func(s *query.Series, p *columnar.Point) {
-		v := volumeOf(s, p)
-		if max(v.Space, v.Inodes) < problems.Full {
-			return
-		}
-		total++
-		if total <= maxVolumes {
-			full = append(full, v)
-		}
-	})
-	if err != nil {
-		return nil, "", err
-	}
-	earlier, err := r.clearUnlimitedInodes(ctx, full)
-	missing := cmp.Or(len(covered.Missing), len(earlier.Missing))
-	switch {
-	case total > len(full):
-		note = fmt.Sprintf("only %d of %d full volumes were read", len(full), total)
-	case !covered.AllResponded(), !earlier.AllResponded():
-		note = "the volumes of " + obs.Count(missing, "node") + " could not be read"
-	}
-	return full, note, err
+// scarce returns an expression for the free shares of a resource that count as full.
+func scarce(free, total string) string {
+	return fmt.Sprintf("(%s / %s <= %g)", ofVolumes(free), ofVolumes(total), 1-problems.Full)
 }
 
-func volumeOf(s *query.Series, p *columnar.Point) problems.Volume {
-	values := s.Values(p)
-	has := func(column int) bool { return p.Has&(1<<column) != 0 }
-	usedShare := func(free int) float64 {
-		if !has(free) {
-			return 0
-		}
-		all := values[free+1]
-		return share(all-min(values[free], all), all)
-	}
-	v := problems.Volume{
-		Claim: problems.Name{Namespace: s.Namespace, Name: s.Pod}, Node: s.Node,
-		Space: usedShare(availableColumn), Inodes: usedShare(freeInodesColumn), Available: values[availableColumn],
-	}
-	if has(usedColumn) && values[usedColumn] == 0 { // A raw block volume has neither available nor used bytes.
-		v.Space = 0
-	}
-	return v
+// spaceQuery returns the free share of each volume that lacks space. A raw block volume has neither available nor used bytes.
+func spaceQuery() string {
+	return scarce("available_bytes", "capacity_bytes") + " unless on (namespace, persistentvolumeclaim) kubelet_volume_stats_used_bytes == 0"
 }
 
-// clearUnlimitedInodes sets the used share of inodes to 0 for the volumes that had no free inode within
-// inodeHistory. Some file systems without a limit report their files as the total, and 0 as free.
-func (r *run) clearUnlimitedInodes(ctx context.Context, volumes []problems.Volume) (coverage.Coverage, error) {
-	var namespaces, names []string
+// availableQuery returns the available bytes of each volume that lacks space.
+func availableQuery() string {
+	return scarce("available_bytes", "capacity_bytes") + " * " + ofVolumes("capacity_bytes")
+}
+
+// inodesQuery returns the free share of each volume that lacks inodes. Some file systems without a limit report their
+// files as the total, and 0 as free, so a volume must have had a free inode within a day.
+func inodesQuery() string {
+	return scarce("inodes_free", "inodes") + " < on (namespace, persistentvolumeclaim) group_left () " +
+		"max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))"
+}
+
+// readVolumes takes the full volumes from a search.
+func (r *run) readVolumes(found *searchResult) {
+	results := []promql.BatchResult{found[spaceSearch], found[availableSearch], found[inodesSearch]}
+	if slices.ContainsFunc(results, func(result promql.BatchResult) bool { return result.Err != nil }) {
+		r.skip("the search for full volumes failed or timed out", problems.VolumeFull)
+		return
+	}
+	type place struct {
+		claim problems.Name
+		node  string
+	}
+	volumes := map[place]*problems.Volume{}
+	volumeOf := func(l labels.Labels) *problems.Volume {
+		at := place{problems.Name{Namespace: l.Get(model.NamespaceLabel), Name: l.Get(claimLabel)}, l.Get(model.NodeLabel)}
+		if volumes[at] == nil {
+			volumes[at] = &problems.Volume{Claim: at.claim, Node: at.node}
+		}
+		return volumes[at]
+	}
+	for l, free := range r.selected(found[spaceSearch]) {
+		volumeOf(l).Space = 1 - free
+	}
+	for l, bytes := range r.selected(found[availableSearch]) {
+		volumeOf(l).Available = uint64(math.Round(bytes))
+	}
+	for l, free := range r.selected(found[inodesSearch]) {
+		volumeOf(l).Inodes = 1 - free
+	}
 	for _, v := range volumes {
-		if v.Inodes == 1 {
-			namespaces = append(namespaces, v.Claim.Namespace)
-			names = append(names, v.Claim.Name)
+		if max(v.Space, v.Inodes) >= problems.Full {
+			r.facts.Volumes = append(r.facts.Volumes, *v)
 		}
 	}
-	if len(names) == 0 {
-		return coverage.Coverage{}, nil
+	if unread := r.countNeeded(r.unreadVolumes(results)); unread > 0 {
+		r.skip("the volumes of "+obs.Count(unread, "node")+" could not be read", problems.VolumeFull)
 	}
-	slices.Sort(namespaces)
-	q := r.volumeRequest(inodeHistory)
-	q.Where = model.Select(model.OneOf(model.NamespaceLabel, slices.Compact(namespaces)), model.OneOf(model.PodLabel, names))
-	q.Step, q.Agg = inodeStep, model.Max
-	limited := map[problems.Name]bool{}
-	covered, err := r.read(ctx, q, []model.Metric{model.FSInodesFree}, func(s *query.Series, _ *columnar.Point) {
-		if slices.ContainsFunc(s.Points(), func(p columnar.Point) bool { return s.Values(&p)[0] > 0 }) {
-			limited[problems.Name{Namespace: s.Namespace, Name: s.Pod}] = true
+}
+
+// unreadVolumes returns the nodes of which some results lack the newest samples.
+func (r *run) unreadVolumes(results []promql.BatchResult) (nodes []string) {
+	for _, result := range results {
+		for _, m := range result.Result.Coverage.Missing {
+			nodes = append(nodes, m.Node)
 		}
-	})
-	for i := range volumes {
-		if v := &volumes[i]; v.Inodes == 1 && !limited[v.Claim] {
-			v.Inodes = 0
+		for _, m := range result.Result.Coverage.Behind {
+			if m.Age > volumeSlots*r.Resolution {
+				nodes = append(nodes, m.Node)
+			}
 		}
 	}
-	return covered, err
+	return nodes
 }
 
 // readClaims reads the current claims if a volume is full. Volumes are also checked if claims are not watched.

@@ -42,7 +42,7 @@ var meanings = map[string]string{
 	"namespace/Disk I/O/written":                     `sum(container_written{namespace="shop"})`,
 	"namespace/Pods/pods":                            `count(pod_cpu{namespace="shop"})`,
 
-	"node/$node":                               `group by (node) (node_cpu)`,
+	"node/$node":                               `group by (node) (capacity_cpu)`,
 	"node/Pods/A":                              `count(pod_cpu{node="node-1"})`,
 	"node/CPU/A":                               `sum(node_cpu{node="node-1"} / capacity_cpu)`,
 	"node/Memory/A":                            `sum(node_memory{node="node-1"} / capacity_memory)`,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -77,6 +78,9 @@ func (b *breaker) state(now time.Time) breakerState {
 func classify(o coverage.Outcome, err error) (responds, fails bool) {
 	if e, ok := errors.AsType[*agents.Error](err); ok && e.Part {
 		return true, false // the agent returned all that it could read
+	}
+	if _, ok := errors.AsType[query.ClockError](err); ok {
+		return true, false // Other queries must reach the agent, to report its clock.
 	}
 	switch o {
 	case coverage.OK, coverage.OverBudget:

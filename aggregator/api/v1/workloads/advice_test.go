@@ -21,7 +21,7 @@ func sized(cpu, memory, limit float64) func(*state.Object) {
 }
 
 // adviceFor returns the result for the StatefulSet a, with nodes whose sizes are in millicores and MiB.
-func adviceFor(t *testing.T, f *fleet, lowerLimits bool, sizes ...[2]float64) *apiv1.WorkloadResult {
+func adviceFor(t *testing.T, f *fakeFleet, lowerLimits bool, sizes ...[2]float64) *apiv1.WorkloadResult {
 	t.Helper()
 	var nodes []*hardware.Node
 	for _, size := range sizes {
@@ -59,7 +59,7 @@ func TestAdviceRespectsLimitsAndNodes(t *testing.T) {
 		"too large already":         {spec: sized(64000, 100, 0), nodes: [][2]float64{{4000, 8000}}, want: [3]uint64{1150, 1150, 0}, note: "requests 64000m"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fleet)
+			f := new(fakeFleet)
 			f.start(t0, "a-0", "StatefulSet/a", tt.spec).uses(t, "app", t0, 61, 1000)
 			w := adviceFor(t, f, tt.lowerLimits, tt.nodes...).Workloads[0]
 			r, notes := w.Containers[0].Recommended, strings.Join(w.Notes, " ")
@@ -74,7 +74,7 @@ func TestAdviceRespectsLimitsAndNodes(t *testing.T) {
 }
 
 func TestPatchKeepsTheOrderOfContainers(t *testing.T) {
-	f := new(fleet)
+	f := new(fakeFleet)
 	p := f.start(t0, "a-0", "StatefulSet/a", func(o *state.Object) {
 		limits := state.Resources{Limits: state.Amounts{{Resource: "cpu", Value: 1}, {Resource: "memory", Value: 110e6}}}
 		o.Pod.Spec.Containers = []state.Container{{Name: "proxy", Role: state.Sidecar}, {Name: "no", Role: state.Sidecar}, {Name: "web", Resources: limits}, {Name: "app"}}
@@ -104,7 +104,7 @@ func TestPatchKeepsTheOrderOfContainers(t *testing.T) {
 }
 
 func TestTotalsCountOnlyScheduledPods(t *testing.T) {
-	f := new(fleet)
+	f := new(fakeFleet)
 	f.start(t0, "a-0", "StatefulSet/a", sized(1000, 300, 0)).uses(t, "app", t0, 61, 100)
 	f.start(t0, "a-1", "StatefulSet/a", sized(1000, 300, 0)).uses(t, "app", t0, 61, 100)
 	f.start(t0, "a-2", "StatefulSet/a", sized(1000, 300, 0), on(""))
@@ -124,7 +124,7 @@ func TestVerdictOnARollout(t *testing.T) {
 		200: "a pod uses 100 % more CPU and 100 % more memory",
 		50:  "a pod uses 50 % less CPU and 50 % less memory",
 	} {
-		f := new(fleet)
+		f := new(fakeFleet)
 		f.start(t0, "a-0", "StatefulSet/a", label("controller-revision-hash", "a-1")).uses(t, "app", t0, 10, 100).change(t0 + 600)
 		f.start(t0+600, "a-1", "StatefulSet/a", label("controller-revision-hash", "a-2")).uses(t, "app", t0+600, 10, after)
 		if got := adviceFor(t, f, false).Workloads[0].Verdict; !strings.Contains(got, want) {
@@ -134,7 +134,7 @@ func TestVerdictOnARollout(t *testing.T) {
 }
 
 func TestTotalsDuringARollout(t *testing.T) {
-	f := new(fleet)
+	f := new(fakeFleet)
 	f.start(t0, "a-0", "StatefulSet/a", label("controller-revision-hash", "a-1"), sized(200, 300, 0)).uses(t, "app", t0, 61, 100)
 	f.start(t0, "a-1", "StatefulSet/a", label("controller-revision-hash", "a-2"), sized(500, 300, 0)).uses(t, "app", t0, 61, 100)
 	f.start(t0+60, "a-2", "StatefulSet/a", label("controller-revision-hash", "a-3"), sized(4000, 300, 0), on(""))

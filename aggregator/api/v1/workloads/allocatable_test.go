@@ -16,7 +16,7 @@ func cores(n float64) func(*state.Object) {
 }
 
 // addNode adds a Node to its own log. The result has the methods of a pod's history.
-func (f *fleet) addNode(at int64, name string, edit func(*state.Object)) *pod {
+func (f *fakeFleet) addNode(at int64, name string, edit func(*state.Object)) *pod {
 	o := &state.Object{Created: at, Node: &state.Node{}}
 	edit(o)
 	ref := state.Ref{Kind: state.KindNode, Name: name, UID: name}
@@ -37,7 +37,7 @@ func TestAllocatableIsThatAtTheEndOfThePeriod(t *testing.T) {
 		"now":                       {end: time.Now().Unix() + hour, missing: "resized", millicores: 16_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := &fleet{since: t0, missing: c.missing}
+			f := &fakeFleet{since: t0, missing: c.missing}
 			f.addNode(t0, "deleted", cores(1)).change(t0 + hour)
 			f.addNode(t0, "resized", cores(2)).change(t0+hour, cores(4))
 			f.addNode(t0+hour, "added", cores(8))

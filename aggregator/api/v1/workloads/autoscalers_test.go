@@ -63,7 +63,7 @@ func TestNoteOnAutoscalers(t *testing.T) {
 		"deleted":                     {330, autoscaler{deleted: true}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fleet)
+			f := new(fakeFleet)
 			f.start(t0, "a-0", "StatefulSet/a", sized(tt.request, tt.request, 0), others).uses(t, "app", t0, 61, 100)
 			s := f.source()
 			s.Objects = tt.autoscaler

@@ -15,7 +15,7 @@ import (
 
 // A replay returns each record from 150 nodes.
 type replay struct {
-	*fleet
+	*fakeFleet
 	records [][]byte
 }
 
@@ -28,7 +28,7 @@ func (r replay) States(_ context.Context, q states.Query, _ time.Duration, add f
 
 // BenchmarkSelect merges the records of 150,000 pods in 1000 Deployments, as 5000 nodes return them.
 func BenchmarkSelect(b *testing.B) {
-	r := replay{fleet: new(fleet)}
+	r := replay{fakeFleet: new(fakeFleet)}
 	for i := range 1000 {
 		p := r.start(t0, fmt.Sprint("pod-", i), fmt.Sprint("ReplicaSet/a Deployment/deployment-", i), limit("memory", 1<<30))
 		for j := range int64(30) {
@@ -36,7 +36,7 @@ func BenchmarkSelect(b *testing.B) {
 		}
 	}
 	f := filter("", twoHours.From, twoHours.To)
-	if _, err := r.fleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period}}, 0, func(_ string, record []byte) error {
+	if _, err := r.fakeFleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period}}, 0, func(_ string, record []byte) error {
 		r.records = append(r.records, bytes.Clone(record))
 		return nil
 	}); err != nil {

@@ -26,8 +26,8 @@ const (
 	hour = 3600
 )
 
-// A fleet runs queries on the logs and samples of some nodes.
-type fleet struct {
+// A fakeFleet runs queries on the logs and samples of some nodes.
+type fakeFleet struct {
 	pods       []*pod
 	chunks     map[string][][]byte // by node
 	since      int64               // the start of the watch
@@ -35,13 +35,13 @@ type fleet struct {
 	unrecorded error
 }
 
-func (f *fleet) source() *Source {
+func (f *fakeFleet) source() *Source {
 	return &Source{Policy: query.Policy{Anonymous: true}, Memory: budget.NewMemory(1<<30, 1<<30), Fleet: f}
 }
 
-func (f *fleet) Unrecorded(state.Kind) error { return f.unrecorded }
+func (f *fakeFleet) Unrecorded(state.Kind) error { return f.unrecorded }
 
-func (f *fleet) States(_ context.Context, sent states.Query, _ time.Duration, add func(string, []byte) error) (c coverage.Coverage, err error) {
+func (f *fakeFleet) States(_ context.Context, sent states.Query, _ time.Duration, add func(string, []byte) error) (c coverage.Coverage, err error) {
 	var q states.Query
 	b, err := json.Marshal(sent)
 	if err = cmp.Or(err, json.Unmarshal(b, &q)); err != nil {
@@ -78,24 +78,24 @@ func (f *fleet) States(_ context.Context, sent states.Query, _ time.Duration, ad
 	return c, nil
 }
 
-func (f *fleet) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+func (f *fakeFleet) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
 	return f.States(ctx, q, timeout, add)
 }
 
 // A pod builds a history in the namespace shop.
 type pod struct {
 	state.History
-	fleet *fleet
-	node  string
+	fakeFleet *fakeFleet
+	node      string
 }
 
 // unseen returns a pod on node-1 that is not in the log.
-func (f *fleet) unseen(name string) *pod {
+func (f *fakeFleet) unseen(name string) *pod {
 	return &pod{state.History{Ref: state.Ref{Kind: state.KindPod, Namespace: "shop", Name: name, UID: name}}, f, "node-1"}
 }
 
 // start adds a running pod with the container app. owners is a list such as "Job/a-1 CronJob/a".
-func (f *fleet) start(at int64, name, owners string, edits ...func(*state.Object)) *pod {
+func (f *fakeFleet) start(at int64, name, owners string, edits ...func(*state.Object)) *pod {
 	o := &state.Object{Created: at, Pod: &state.Pod{
 		Node: "node-1", Phase: "Running", Started: at, Containers: []state.ContainerStatus{{Name: "app", Running: at}},
 		Spec: &state.PodSpec{Containers: []state.Container{{Name: "app", Image: "app:1"}}},
@@ -131,8 +131,8 @@ func (p *pod) change(at int64, edits ...func(*state.Object)) *pod {
 // uses adds n samples of a container, one per minute, with that many millicores and MiB.
 func (p *pod) uses(t testing.TB, container string, from, n int64, value uint64) *pod {
 	t.Helper()
-	if p.fleet.chunks == nil {
-		p.fleet.chunks = map[string][][]byte{}
+	if p.fakeFleet.chunks == nil {
+		p.fakeFleet.chunks = map[string][][]byte{}
 	}
 	for slot := from; slot < from+60*n; slot += 60 {
 		b := chunk.NewBuilder(chunk.Header{Pod: model.PodRef{Namespace: "shop", Name: p.Name, UID: p.UID}, Block: model.BlockOf(slot), Resolution: time.Minute})
@@ -142,7 +142,7 @@ func (p *pod) uses(t testing.TB, container string, from, n int64, value uint64) 
 		if err := b.Append(slot, []model.Sample{s}); err != nil {
 			t.Fatal(err)
 		}
-		p.fleet.chunks[p.node] = append(p.fleet.chunks[p.node], b.AppendChunk(nil))
+		p.fakeFleet.chunks[p.node] = append(p.fakeFleet.chunks[p.node], b.AppendChunk(nil))
 	}
 	return p
 }

@@ -20,7 +20,7 @@ func TestPeakKeepsTheMemoryRequest(t *testing.T) {
 		"no request":                   {0, 4096, 74, "can exhaust the node"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fleet)
+			f := new(fakeFleet)
 			p := f.start(t0, "a-0", "StatefulSet/a", sized(100, float64(tt.request), 0))
 			p.uses(t, "app", t0, 61, 63)
 			p.uses(t, "app", t0+hour+60, 1, tt.peak)
@@ -34,7 +34,7 @@ func TestPeakKeepsTheMemoryRequest(t *testing.T) {
 }
 
 func TestPeakOfAnEarlierImageCounts(t *testing.T) {
-	f := new(fleet)
+	f := new(fakeFleet)
 	f.start(t0, "a-0", "StatefulSet/a", sized(100, 256, 2000)).uses(t, "app", t0, 1, 1000).change(t0 + 60)
 	f.start(t0+60, "a-1", "StatefulSet/a", sized(100, 256, 2000), image("app:2")).uses(t, "app", t0+60, 61, 63)
 	r := adviceFor(t, f, true).Workloads[0].Containers[0].Recommended

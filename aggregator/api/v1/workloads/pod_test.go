@@ -16,7 +16,7 @@ import (
 )
 
 func TestPod(t *testing.T) {
-	f := new(fleet)
+	f := new(fakeFleet)
 	f.start(t0, "db-0", "StatefulSet/db", on("")).change(t0 + 5)
 	f.start(t0+5, "db-0", "StatefulSet/db", composite, limit("memory", 64), label("app", "db")).
 		crashes(t0+100).change(t0+150, limit("memory", 128)).crashes(t0+200).
@@ -66,7 +66,7 @@ func TestUnwatchedStatesAreDescribed(t *testing.T) {
 }
 
 func TestSelectPods(t *testing.T) {
-	f := &fleet{since: t0}
+	f := &fakeFleet{since: t0}
 	f.start(t0-hour, "cart", "ReplicaSet/cart-1 Deployment/cart", label("app", "cart"))
 	f.start(t0, "ended", "ReplicaSet/cart-0 Deployment/cart", label("app", "cart")).change(t0 + 200)
 	f.start(t0, "earlier", "", label("app", "cart")).change(t0 + 50)

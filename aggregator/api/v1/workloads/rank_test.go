@@ -28,8 +28,8 @@ import (
 //	dump-zzzzz  node-1   -  - 70  -  not in the log
 //	late-qqqqq  node-2               never sampled
 //	next-wwwww                       unscheduled
-func incident(t *testing.T) *fleet {
-	f := new(fleet)
+func incident(t *testing.T) *fakeFleet {
+	f := new(fakeFleet)
 	const cart = "ReplicaSet/cart-1 Deployment/cart"
 	f.start(t0-hour, "cart-x7k2p", cart, label("tier", "web")).uses(t, "app", t0, 4, 10).uses(t, "proxy", t0, 4, 5)
 	f.start(t0-hour, "cart-b9q4z", cart, on("node-2")).crashes(t0+70).uses(t, "app", t0, 1, 20).uses(t, "app", t0+60, 1, 90).uses(t, "app", t0+120, 2, 20)

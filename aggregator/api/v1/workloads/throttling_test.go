@@ -50,7 +50,7 @@ func TestThrottlingKeepsTheRequest(t *testing.T) {
 		"the query fails":    {[]func(*state.Object){same}, periods{err: errors.New("secret")}, outcome{23, 200, 0, "the query to the agents failed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fleet)
+			f := new(fakeFleet)
 			f.start(t0, "old", "Job/a", request, same).uses(t, "app", t0, 9, 20).change(t0 + 600)
 			f.start(t0+600, "new", "Job/a", append(c.edits, request)...).uses(t, "app", t0+600, 61, 20)
 			s := f.source()

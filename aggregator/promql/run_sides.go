@@ -50,7 +50,7 @@ func (p *side) evaluate(ctx context.Context, e *evaluation, at seriesset.Steps) 
 		return err
 	}
 	for _, part := range parts {
-		result, err := e.querier.evaluateAt(ctx, part.Text, at)
+		result, err := e.evaluateAt(ctx, part.Text, at)
 		if err != nil {
 			return err
 		}
@@ -79,5 +79,5 @@ func (p *side) planParts(e *evaluation) ([]plan.Part, error) {
 	default:
 		return []plan.Part{{Text: p.Text}}, nil
 	}
-	return p.Narrowed(e.querier.parser, found)
+	return p.Narrowed(e.parser, found)
 }

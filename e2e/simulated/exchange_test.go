@@ -6,7 +6,6 @@ import (
 	"iter"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -100,20 +99,20 @@ func withoutAttachments(r *http.Request) *http.Request {
 
 // dials returns the number of connections that the aggregator has opened.
 func (a *aggregator) dials() int {
-	a.link.mu.Lock()
-	defer a.link.mu.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	return len(a.conns)
 }
 
-// watchNewest requests the newest values every 5 s for a minute, as an open page does.
-func (c *churn) watchNewest() {
+// watchPage repeats the requests of the page's first view every 15 s for a minute.
+func (c *churn) watchPage() {
 	c.t.Helper()
-	for range 12 {
-		c.wait(5 * time.Second)
-		w := httptest.NewRecorder()
-		c.all[0].ServeHTTP(w, httptest.NewRequestWithContext(c.t.Context(), http.MethodGet, "/api/v1/node?latest=true&partial=deny", nil))
-		if w.Code != http.StatusOK {
-			c.t.Errorf("after %d s: %d %s", c.second(), w.Code, w.Body)
+	for range 4 {
+		c.wait(15 * time.Second)
+		for _, path := range append(firstView(), "/api/v1/node?latest=true&partial=deny") {
+			if w := c.all[0].respondWithin(c.t.Context(), path); w.Code != http.StatusOK {
+				c.t.Errorf("%s after %d s: %d %s", path, c.second(), w.Code, w.Body)
+			}
 		}
 	}
 }
@@ -156,13 +155,14 @@ func withAllRules(t *testing.T, test func(c *churn)) {
 				c.run(c.nodes[name], fmt.Sprintf("vault/secret-%s-%d/%036d", name, i, c.random.Uint64()), "app")
 			}
 		}
-		c.advance(242)
-		c.watchNewest()
+		c.advance(602) // The first checks of selectors are over.
+		c.watchPage()
 		test(c)
 	}, func(c *churn) {
 		c.apis = c.apis[:1]
 		c.addRules("shop", ruleGroup{Name: "web", Rules: []ruleSpec{
 			{Alert: "Errors", Expr: `sum(rate(http_requests_total{code="200"}[2m])) / sum(rate(http_requests_total[2m])) < 0.9`},
+			{Alert: "NoSeriesYet", Expr: `http_requests_total{code="418"} > 0`},
 			{Alert: "Slow", Expr: `histogram_quantile(0.9, sum by (le) (rate(http_request_duration_seconds_bucket[2m]))) > 5`},
 		}})
 		c.flags = append(c.flags, "--alert-builtin=true", "--node-timeout=20s") // A delayedRing reports no progress.
@@ -192,7 +192,7 @@ func (c *churn) wantFewRequests() {
 	}
 	dials := c.all[0].dials()
 	for range 8 {
-		c.watchNewest()
+		c.watchPage()
 		used := map[string]map[string]routeUsage{}
 		for _, name := range slices.Sorted(maps.Keys(meters)) {
 			routes := meters[name].take()

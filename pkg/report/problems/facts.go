@@ -92,7 +92,7 @@ func compare(a, b Problem) int {
 	return cmp.Or(cmp.Compare(a.Severity, b.Severity), // "critical" precedes "warning"
 		cmp.Compare(slices.Index(Types, a.Type), slices.Index(Types, b.Type)), cmp.Compare(b.weight, a.weight),
 		cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Container, b.Container),
-		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Autoscaler, b.Autoscaler))
+		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Autoscaler, b.Autoscaler), cmp.Compare(a.Node, b.Node))
 }
 
 // A subject is one container in all pods of a workload, or those pods as a whole.
@@ -119,12 +119,13 @@ func withoutEchoes(all []Problem) []Problem {
 	})
 }
 
-// group merges the same problem of a workload's pods into its first entry, and counts the pods.
+// group merges the same problem of a workload's pods into its first entry, and counts the pods. A volume
+// that several nodes mount has one entry too.
 func group(all []Problem) []Problem {
 	type key struct {
 		subject
 		Type
-		reason string
+		reason, claim string
 	}
 	type member struct {
 		entry int
@@ -144,9 +145,12 @@ func group(all []Problem) []Problem {
 			k.container = ""
 		case Pending:
 			k.reason = p.Reason
+		case VolumeFull:
+			k.claim = p.Name
 		}
 		i, ok := entries[k]
-		shared := p.Kind == state.KindPod || p.Type == NodeMissing && missing > fewMissing
+		isOneOfManyMissing := p.Type == NodeMissing && missing > fewMissing
+		shared := p.Kind == state.KindPod || p.Type == VolumeFull || isOneOfManyMissing
 		if !ok || !shared {
 			i, grouped = len(grouped), append(grouped, p)
 		}

@@ -120,6 +120,32 @@ func TestRequestsSearchOnlyIfNoRoundHas(t *testing.T) {
 	})
 }
 
+// volumesAfterRound returns the part of the report that is about volumes, after a round with a result for their space.
+func volumesAfterRound(ctx context.Context, s *Source, space promql.BatchResult) string {
+	queries, accept := s.Search.Due(time.Now())
+	results := slices.Repeat([]promql.BatchResult{resultOf(nil, coverage.Coverage{})}, len(queries))
+	results[spaceSearch] = space
+	accept(results)
+	parts := strings.Split(report(ctx, s, ""), ", ")
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, "volume_full") }), ", ")
+}
+
+func TestSharedVolumeIsListedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 3)
+		var full engine.Vector
+		for _, node := range c.nodes {
+			for _, claim := range []string{"images", "videos"} {
+				full = append(full, engine.Sample{Metric: labels.FromStrings("namespace", "shop", claimLabel, claim, "node", node), F: 0.05})
+			}
+		}
+		const want = "volume_full images, volume_full videos"
+		if got := volumesAfterRound(t.Context(), s, resultOf(full, coverage.Coverage{})); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
 func TestConcurrentChecksAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s := troubled(t, 1)

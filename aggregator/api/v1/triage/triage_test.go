@@ -146,6 +146,18 @@ func TestSharedVolumeIsListedOnce(t *testing.T) {
 	})
 }
 
+func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
+	for age, want := range map[time.Duration]string{resolution: "", 6 * resolution: "not [volume_full]"} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			covered := coverage.Coverage{Behind: []coverage.Missing{{Node: "node-1", Outcome: coverage.Stale, Age: age}}}
+			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != want {
+				t.Errorf("after %v: got %q, want %q", age, got, want)
+			}
+		})
+	}
+}
+
 func TestConcurrentChecksAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s := troubled(t, 1)

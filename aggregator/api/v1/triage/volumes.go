@@ -15,9 +15,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// volumeSlots is how old a volume's newest sample may be. Agents read volumes every fourth slot, so one reading may fail.
-const volumeSlots = 10
-
 const claimLabel = "persistentvolumeclaim"
 
 // ofVolumes selects a metric of each volume, as the built-in alerts do.
@@ -85,14 +82,15 @@ func (r *run) readVolumes(found *searchResult) {
 	}
 }
 
-// unreadVolumes returns the nodes of which some results lack the newest samples.
+// unreadVolumes returns the nodes of which some results lack the newest samples. The volumes of a silent node
+// leave the result about six slots after its last sample.
 func (r *run) unreadVolumes(results []promql.BatchResult) (nodes []string) {
 	for _, result := range results {
 		for _, m := range result.Result.Coverage.Missing {
 			nodes = append(nodes, m.Node)
 		}
 		for _, m := range result.Result.Coverage.Behind {
-			if m.Age > volumeSlots*r.Resolution {
+			if m.Age > model.StaleSlots*r.Resolution {
 				nodes = append(nodes, m.Node)
 			}
 		}

@@ -14,6 +14,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// CachesEvents reports whether the [Cache] can serve the events of the last hour. Otherwise, each such query may go to all nodes.
+func (s *Scoped) CachesEvents() bool {
+	c := s.fleet.Cache
+	return c != nil && c.isUseful() && c.logs.Works()
+}
+
 // readRemote runs the query for the nodes that memory lacks: on the cache if possible, and otherwise at their agents.
 func (r *statesRun) readRemote(ctx context.Context, remote []statesPeriod, timeout time.Duration) (err error) {
 	var view *snapshot.View

@@ -16,6 +16,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// killsMaxAge is how long the past kills are used if the fleet does not cache them. The current states show the newest kills.
+const killsMaxAge = time.Minute
+
+// foundKills has the past OOM kills. Callers with the same namespaces may share it.
+type foundKills struct {
+	events []events.Event
+	// lacks describes what is missing without naming a node, or is empty.
+	lacks  string
+	failed bool
+}
+
 // readAgents reads the past OOM kills, the full volumes and the throttling. A failure leaves the other checks intact.
 func (r *run) readAgents(ctx context.Context) error {
 	if r.pods.Empty() {
@@ -23,7 +34,9 @@ func (r *run) readAgents(ctx context.Context) error {
 	}
 	hasPods := r.Fleet.Unrecorded(state.KindPod) == nil // Otherwise, readStates has reported the checks that need them.
 	if hasPods {
-		r.readKills(ctx)
+		if err := r.readKills(ctx); err != nil {
+			return err
+		}
 	}
 	found, err := r.Search.recent(ctx, r.deadline, r.request.Timeout >= r.Timeout)
 	if errors.Is(err, errLate) {
@@ -40,9 +53,30 @@ func (r *run) readAgents(ctx context.Context) error {
 	return nil
 }
 
-// readKills reads the events of the kills that the current states no longer show: those of deleted pods, and
+// readKills reads the past kills. Requests share a query that the fleet's cache cannot serve, because it may go to all nodes.
+func (r *run) readKills(ctx context.Context) (err error) {
+	var found foundKills
+	if r.Fleet.CachesEvents() {
+		found = r.fetchKills(ctx)
+	} else {
+		found, err = r.kills.get(ctx, r.pods.Key(), killsMaxAge, r.deadline, func() (foundKills, bool) {
+			fetched := r.fetchKills(ctx)
+			return fetched, !fetched.failed && r.request.Timeout >= r.Timeout
+		})
+	}
+	if errors.Is(err, errLate) {
+		found, err = foundKills{lacks: "the agents did not respond within the timeout"}, nil
+	}
+	r.facts.Kills = found.events
+	if found.lacks != "" {
+		r.skip(found.lacks, problems.OOMKill)
+	}
+	return err
+}
+
+// fetchKills queries the events of the kills that the current states no longer show: those of deleted pods, and
 // those before a container's last restart.
-func (r *run) readKills(ctx context.Context) {
+func (r *run) fetchKills(ctx context.Context) foundKills {
 	during := period.Period{From: r.facts.Now - problems.Window, To: r.facts.Now + 1}
 	q := states.Query{
 		Filter: state.Filter{
@@ -54,18 +88,19 @@ func (r *run) readKills(ctx context.Context) {
 	var list events.List
 	add := func(_ string, record []byte) error { return list.Add(record, events.MaxLimit) }
 	covered, err := r.Fleet.States(ctx, q, time.Until(r.deadline)/2, add)
-	r.facts.Kills = list.Events
+	found := foundKills{events: list.Events, failed: err != nil}
 	public, isPublic := errors.AsType[*query.Error](err) // Only such an error may be shown to clients.
 	switch {
 	case isPublic:
-		r.skip(public.Message, problems.OOMKill)
+		found.lacks = public.Message
 	case err != nil:
-		r.skip("the query to the agents failed", problems.OOMKill)
+		found.lacks = "the query to the agents failed"
 	case list.Total > len(list.Events):
-		r.skip(fmt.Sprintf("only the last %d of %d kills were read", len(list.Events), list.Total), problems.OOMKill)
+		found.lacks = fmt.Sprintf("only the last %d of %d kills were read", len(list.Events), list.Total)
 	case len(covered.Missing) > 0:
-		r.skip("the last hour of "+obs.Count(len(covered.Missing), "node")+" could not be read, so earlier kills may be missing", problems.OOMKill)
+		found.lacks = "the last hour of " + obs.Count(len(covered.Missing), "node") + " could not be read, so earlier kills may be missing"
 	case !covered.WholeExceptSampleGaps():
-		r.skip("a part of the last hour is not recorded, so earlier kills may be missing", problems.OOMKill)
+		found.lacks = "a part of the last hour is not recorded, so earlier kills may be missing"
 	}
+	return found
 }

@@ -36,6 +36,7 @@ type Fleet interface {
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
 	Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Absence, error)
 	Unrecorded(kind state.Kind) error
+	CachesEvents() bool
 	Policy() query.Policy
 }
 
@@ -64,6 +65,7 @@ type Source struct {
 	// APIServer, if not nil, returns what cannot be read from the API server.
 	APIServer func() problems.APIServer
 
+	kills  cache[foundKills]
 	leaks  cache[foundLeaks]
 	onsets cache[int64]
 	turns  turns

@@ -18,8 +18,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -153,6 +155,41 @@ func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
 			covered := coverage.Coverage{Behind: []coverage.Missing{{Node: "node-1", Outcome: coverage.Stale, Age: age}}}
 			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != want {
 				t.Errorf("after %v: got %q, want %q", age, got, want)
+			}
+		})
+	}
+}
+
+// A killCounter counts the queries for kills.
+type killCounter struct {
+	Fleet
+	cachesEvents bool
+	queries      int
+}
+
+func (f *killCounter) CachesEvents() bool { return f.cachesEvents }
+
+func (f *killCounter) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	if q.Events != nil && slices.Contains(q.Events.Types, events.OOMKill) {
+		f.queries++
+	}
+	return f.Fleet.States(ctx, q, timeout, add)
+}
+
+func TestRequestsShareUncachedKills(t *testing.T) {
+	for cachesEvents, want := range map[bool]int{true: 8, false: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			counter := &killCounter{Fleet: s.Fleet, cachesEvents: cachesEvents}
+			s.Fleet = counter
+			for range 2 * killsMaxAge / resolution {
+				if got := report(t.Context(), s, ""); !strings.Contains(got, "oom_kill shop-gone") {
+					t.Errorf("got %s", got)
+				}
+				time.Sleep(resolution)
+			}
+			if counter.queries != want {
+				t.Errorf("with the fleet's cache %t: got %d queries, want %d", cachesEvents, counter.queries, want)
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package simulated
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -215,6 +216,21 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 		c.remove("node-4")
 		c.advance(800)
 		c.wantFirstView("…crash_loop…throttled…")
+	})
+}
+
+// The search for inodes reads a day, in which nodes have come and gone.
+func TestSearchesRecoverFromLostNodes(t *testing.T) {
+	t.Parallel()
+	withFirstView(t, func(c *churn) {
+		const path = "/api/v1/problem"
+		c.nodes["node-3"].failing(errors.New("the kubelet is down"))
+		c.advance(220)
+		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
+
+		c.destroy("node-3")
+		c.advance(700)
+		c.wantAbsent(path, `"volume_full"`, `"throttled"`)
 	})
 }
 

@@ -15,6 +15,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// inodeHistory is how far back a free inode proves that a volume has a limit of inodes, in seconds. The
+// alert VolumeAlmostOutOfInodes has the same window.
+const inodeHistory = 24 * 3600
+
 const claimLabel = "persistentvolumeclaim"
 
 // ofVolumes selects a metric of each volume, as the built-in alerts do.
@@ -38,10 +42,10 @@ func availableQuery() string {
 }
 
 // inodesQuery returns the free share of each volume that lacks inodes. Some file systems without a limit report their
-// files as the total, and 0 as free, so a volume must have had a free inode within a day.
+// files as the total, and 0 as free, so a volume must have had a free inode within inodeHistory.
 func inodesQuery() string {
 	return scarce("inodes_free", "inodes") + " < on (namespace, persistentvolumeclaim) group_left () " +
-		"max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))"
+		fmt.Sprintf("max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[%ds]))", inodeHistory)
 }
 
 // readVolumes takes the full volumes from a search.

@@ -18,8 +18,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -118,6 +120,79 @@ func TestRequestsSearchOnlyIfNoRoundHas(t *testing.T) {
 			t.Errorf("the outdated round is still used: %s", got)
 		}
 	})
+}
+
+// volumesAfterRound returns the part of the report that is about volumes, after a round with a result for their space.
+func volumesAfterRound(ctx context.Context, s *Source, space promql.BatchResult) string {
+	queries, accept := s.Search.Due(time.Now())
+	results := slices.Repeat([]promql.BatchResult{resultOf(nil, coverage.Coverage{})}, len(queries))
+	results[spaceSearch] = space
+	accept(results)
+	parts := strings.Split(report(ctx, s, ""), ", ")
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, "volume_full") }), ", ")
+}
+
+func TestSharedVolumeIsListedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 3)
+		var full engine.Vector
+		for _, node := range c.nodes {
+			for _, claim := range []string{"images", "videos"} {
+				full = append(full, engine.Sample{Metric: labels.FromStrings("namespace", "shop", claimLabel, claim, "node", node), F: 0.05})
+			}
+		}
+		const want = "volume_full images, volume_full videos"
+		if got := volumesAfterRound(t.Context(), s, resultOf(full, coverage.Coverage{})); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
+	for age, want := range map[time.Duration]string{resolution: "", 6 * resolution: "not [volume_full]"} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			covered := coverage.Coverage{Behind: []coverage.Missing{{Node: "node-1", Outcome: coverage.Stale, Age: age}}}
+			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != want {
+				t.Errorf("after %v: got %q, want %q", age, got, want)
+			}
+		})
+	}
+}
+
+// A killCounter counts the queries for kills.
+type killCounter struct {
+	Fleet
+	cachesEvents bool
+	queries      int
+}
+
+func (f *killCounter) CachesEvents() bool { return f.cachesEvents }
+
+func (f *killCounter) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	if q.Events != nil && slices.Contains(q.Events.Types, events.OOMKill) {
+		f.queries++
+	}
+	return f.Fleet.States(ctx, q, timeout, add)
+}
+
+func TestRequestsShareUncachedKills(t *testing.T) {
+	for cachesEvents, want := range map[bool]int{true: 8, false: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			counter := &killCounter{Fleet: s.Fleet, cachesEvents: cachesEvents}
+			s.Fleet = counter
+			for range 2 * killsMaxAge / resolution {
+				if got := report(t.Context(), s, ""); !strings.Contains(got, "oom_kill shop-gone") {
+					t.Errorf("got %s", got)
+				}
+				time.Sleep(resolution)
+			}
+			if counter.queries != want {
+				t.Errorf("with the fleet's cache %t: got %d queries, want %d", cachesEvents, counter.queries, want)
+			}
+		})
+	}
 }
 
 func TestConcurrentChecksAreLimited(t *testing.T) {

@@ -15,8 +15,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// volumeSlots is how old a volume's newest sample may be. Agents read volumes every fourth slot, so one reading may fail.
-const volumeSlots = 10
+// inodeHistory is how far back a free inode proves that a volume has a limit of inodes, in seconds. The
+// alert VolumeAlmostOutOfInodes has the same window.
+const inodeHistory = 24 * 3600
 
 const claimLabel = "persistentvolumeclaim"
 
@@ -41,10 +42,10 @@ func availableQuery() string {
 }
 
 // inodesQuery returns the free share of each volume that lacks inodes. Some file systems without a limit report their
-// files as the total, and 0 as free, so a volume must have had a free inode within a day.
+// files as the total, and 0 as free, so a volume must have had a free inode within inodeHistory.
 func inodesQuery() string {
 	return scarce("inodes_free", "inodes") + " < on (namespace, persistentvolumeclaim) group_left () " +
-		"max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))"
+		fmt.Sprintf("max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[%ds]))", inodeHistory)
 }
 
 // readVolumes takes the full volumes from a search.
@@ -85,14 +86,15 @@ func (r *run) readVolumes(found *searchResult) {
 	}
 }
 
-// unreadVolumes returns the nodes of which some results lack the newest samples.
+// unreadVolumes returns the nodes of which some results lack the newest samples. The volumes of a silent node
+// leave the result about six slots after its last sample.
 func (r *run) unreadVolumes(results []promql.BatchResult) (nodes []string) {
 	for _, result := range results {
 		for _, m := range result.Result.Coverage.Missing {
 			nodes = append(nodes, m.Node)
 		}
 		for _, m := range result.Result.Coverage.Behind {
-			if m.Age > volumeSlots*r.Resolution {
+			if m.Age > model.StaleSlots*r.Resolution {
 				nodes = append(nodes, m.Node)
 			}
 		}

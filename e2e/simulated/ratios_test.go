@@ -33,12 +33,12 @@ func (w copyingWriter) Write(b []byte) (int, error) {
 func (w copyingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // evaluateRatio evaluates a compared quotient as a rule would, and checks it against a form that nodes do not filter. It returns
-// the result, and the responses of a node.
-func (c *churn) evaluateRatio(n *node, quotient, comparison string) (result, responses string) {
+// the result, and the responses of a node. namespace is empty for a trusted rule.
+func (c *churn) evaluateRatio(n *node, namespace, quotient, comparison string) (result, responses string) {
 	c.t.Helper()
 	at := time.Now()
 	evaluate := func(text string) string {
-		r := c.all[0].app.Evaluator().Batch(c.t.Context(), []promql.Query{{Text: text, Time: at}})[0]
+		r := c.all[0].app.Evaluator().Batch(c.t.Context(), []promql.Query{{Text: text, Time: at, Namespace: namespace}})[0]
 		return describeResult(r.Result, r.Err)
 	}
 	var mu sync.Mutex
@@ -72,7 +72,7 @@ func TestNodesCompareRatios(t *testing.T) {
 		// check compares the pods in the result, and the pods that the node has sent.
 		check := func(what, quotient, comparison string, want map[string][2]bool) {
 			c.t.Helper()
-			result, responses := c.evaluateRatio(n, quotient, comparison)
+			result, responses := c.evaluateRatio(n, "", quotient, comparison)
 			for pod, wanted := range want {
 				got := [2]bool{strings.Contains(result, pod), strings.Contains(responses, pod)}
 				if got != wanted {
@@ -99,5 +99,14 @@ func TestNodesCompareRatios(t *testing.T) {
 		check("a limit that the agent lacks", memoryShare, " > 0.95", map[string][2]bool{"roomy": passes, "web-node-1": onlySent})
 		c.wait(time.Minute)
 		check("a limit that the agent has", memoryShare, " > 0.95", map[string][2]bool{"roomy": passes, "web-node-1": omitted})
+
+		foreign := ownedBy("foreign", "ReplicaSet", "secret-1")
+		foreign.Namespace = "vault"
+		c.launch("node-1", foreign, "1")
+		c.wait(time.Minute)
+		const ofNode = `max by (node) (container_memory_working_set_bytes{container!=""} > 1) / min by (node) (kube_pod_container_resource_limits{resource="memory"})`
+		if result, _ := c.evaluateRatio(n, "shop", ofNode, " < 1000"); !strings.Contains(result, "node-1") {
+			t.Errorf("the limit of another namespace decides a team's ratio: %s", result)
+		}
 	})
 }

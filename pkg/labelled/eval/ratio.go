@@ -125,7 +125,12 @@ func (f *ratioFilter) omissions(own *operand, all map[int]*operand) func(key lab
 		if !ok {
 			return none
 		}
+		keepsNamespace := own.grouping().keeps(model.NamespaceLabel) // Otherwise a key has it only for the check of the scope.
 		return func(key labels.Labels) bool {
+			isOfOneNamespace := keepsNamespace && key.Has(model.NamespaceLabel)
+			if !isOfOneNamespace && !own.Scope.AllNamespaces {
+				return false // The divisor may include pods outside the scope.
+			}
 			divisor, exists := divisors[key]
 			return !exists || !ratio.passes(own.values[key], divisor)
 		}

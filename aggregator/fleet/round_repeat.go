@@ -14,8 +14,9 @@ import (
 // An overloaded node has no time for many operations. If each became a request of its own, the node would have still more work. So it
 // gets one further request with all of them, and counts as missing for those that are too slow again.
 
-// responseTime is the part of a repetition's time that an agent leaves for its response.
-const responseTime = time.Second
+// responseTime is the part of a repeated request's time that an agent leaves for its response. The agent checks its time only
+// between two steps, and a step may take up to a node timeout.
+const responseTime = fanout.DefaultNodeTimeout + 500*time.Millisecond
 
 var errOverloaded = errors.New("its agent had no time for the query, in two attempts; the node is overloaded, or the rules are too slow")
 
@@ -45,7 +46,7 @@ func (r *roundRun) finish(ctx context.Context, begin admission) {
 	releaseCalls(waiting)
 }
 
-// timeLeftOf returns the time until the deadline of a batch. Without one, it returns the time of the shortest batch.
+// timeLeftOf returns the time until the deadline of a batch or of a request. Without one, it returns the time of the shortest batch.
 func timeLeftOf(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
@@ -80,7 +81,7 @@ func (r *roundRun) repeat(ctx context.Context, begin admission, timeout time.Dur
 			return err
 		}
 		defer q.End()
-		again := &roundRun{roundPlan: r.roundPlan, isRepeated: true, respondBy: time.Now().Add(timeout - responseTime)}
+		again := &roundRun{roundPlan: r.roundPlan, isRepeated: true}
 		again.resize(len(nodes))
 		for at, i := range nodes {
 			for _, t := range r.slow[i] {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -32,9 +31,7 @@ type roundPlan struct {
 type roundRun struct {
 	*roundPlan
 	isRepeated bool
-	// respondBy is when the agents must end a repetition.
-	respondBy time.Time
-	lists     operationLists
+	lists      operationLists
 	// nodes, tasks and slow are parallel. slow has the tasks for which a node had no time.
 	nodes       []nodeQuery
 	tasks, slow [][]sharedTask
@@ -161,7 +158,7 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	req.Shared = true
 	if r.isRepeated {
 		req.Repeated = r.countRepeated(tasks, list)
-		req.RepeatedFor = time.Until(r.respondBy)
+		req.RepeatedFor = timeLeftOf(ctx) - responseTime // The fan-out gives one node only a part of the repetition's time.
 	}
 	req.HasWholeLog = r.fleet.hasWholeLog(from.node, req)
 	if r.checker != nil && req.ReadsScraped() {

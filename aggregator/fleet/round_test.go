@@ -18,6 +18,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // fussyAgents take 100 ms. On node-0, they reject any request for the pod "poison".
@@ -228,6 +230,37 @@ func TestSlowOperationsShareOneFurtherRequest(t *testing.T) {
 			})
 		})
 	}
+}
+
+// exhaustedAgents are [overloadedAgents] that take all the time of a repeated request.
+type exhaustedAgents struct{ overloadedAgents }
+
+func (e exhaustedAgents) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	const step = 500 * time.Millisecond
+	for began := time.Now(); time.Since(began) < r.RepeatedFor; time.Sleep(step) {
+		reserve(wire.ProgressBytes)
+	}
+	if err := ctx.Err(); err != nil {
+		return agents.SeriesReply{}, &agents.Error{Node: node, Outcome: coverage.Timeout, Err: err}
+	}
+	return e.overloadedAgents.Series(ctx, node, r, tail, reserve, each)
+}
+
+func TestRepeatedRequestEndsInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, a := seriesFleet(t, "node-0")
+		f.Via = always(exhaustedAgents{overloadedAgents{a, new(sync.Map)}})
+		var queries []batch.Query
+		for _, pod := range []string{"slow-1", "slow-2"} {
+			queries = append(queries, batch.Query{Run: func(ctx context.Context) {
+				outcomes, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{eval.NewMerger(counting("pod", pod), 1)}, time.Minute)
+				if err != nil || !outcomes[0].Coverage.AllResponded() {
+					t.Errorf("%s: got %+v and the error %v", pod, outcomes, err)
+				}
+			}})
+		}
+		batch.Run(t.Context(), queries)
+	})
 }
 
 func TestOperationsAreLimitedForEachNode(t *testing.T) {

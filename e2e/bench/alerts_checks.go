@@ -47,8 +47,7 @@ func firstView(nodes int) []string {
 	return []string{
 		"problem",
 		"node?latest=true",
-		"top/namespaces?window=3600&step=30&sort=memory&by=peak&limit=100&p95=means",
-		"top/namespaces?window=3600&step=30&sort=cpu&by=peak&limit=6&p95=means",
+		"top/namespaces?window=3585&step=30&sort=memory&by=peak&limit=1000&p95=means",
 		fmt.Sprintf("top/nodes?window=3600&step=%d&limit=0", nodeStep),
 		"node?window=120&step=60&metrics=measured,psiCpuSome,psiMemorySome,psiIoSome",
 		"event?window=3600&limit=1000",

@@ -39,7 +39,7 @@ func Uncached(ctx context.Context) context.Context {
 // and events. It follows the snapshot and the recorder, and fetches what those lack in the background. It is safe for concurrent use.
 //
 // A query is planned as always. The cache then stands in for the agents of each node that is intact and of which it
-// has all data, and the other nodes get the usual request. Values and coverage are therefore those of a fan-out.
+// has all data, and the other nodes get the usual request. Values and coverage therefore equal the result of a fan-out.
 type Cache struct {
 	fleet *Fleet
 	// sampled is [snapshot.Snapshot.Sampled].

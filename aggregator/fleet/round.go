@@ -14,7 +14,7 @@ import (
 // for what remains: nodes that no single agent can serve, and other operations that an agent has deferred.
 type round struct {
 	calls []*call
-	// period and total are those of all calls.
+	// period and total cover all calls.
 	period period.Period
 	total  load
 	// loads has the load on each node of the first calls, and loaded counts those calls.

@@ -154,7 +154,9 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 		return nil
 	}
 	req := from.newRequest(0)
-	req.Operations, req.Encoded, req.Standing = list.Operations, list.Encoded, list.Standing
+	req.Operations = list.Operations
+	req.Encoded = list.Encoded
+	req.Standing = list.Standing
 	req.Shared = true
 	if r.isRepeated {
 		req.Repeated = r.countRepeated(tasks, list)

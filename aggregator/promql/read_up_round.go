@@ -76,7 +76,7 @@ func (q *querier) freshNodes(measured []labelled.Series, at int64) map[string]*n
 	return nodes
 }
 
-// undecidedNodes returns the expected nodes that are not fresh or have had an incident. It omits those of which nothing was delivered,
+// undecidedNodes returns the expected nodes that are not fresh or have had an incident. It omits the nodes of which nothing was delivered,
 // because a further request would fail too.
 func undecidedNodes(covered *coverage.Coverage, fresh map[string]*nodeHistory, down map[string]int64) map[string]bool {
 	undecided := map[string]bool{}

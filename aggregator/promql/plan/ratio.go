@@ -127,6 +127,8 @@ func (p *planner) statesBeside(dividend *Pushdown, divisor parser.Expr, at serie
 	if !isPresentState || !ofPods || hasPatterns {
 		return nil
 	}
-	op.Start, op.End, op.Now = 0, 0, 0
+	op.Start = 0
+	op.End = 0
+	op.Now = 0
 	return &op
 }

@@ -64,7 +64,7 @@ func (s *LeakSearch) recent() *rising {
 }
 
 // findRising returns containers whose memory has risen, including all of a namespace unless that is empty. The
-// result of the rules' round also has those of namespaces that the caller may not see.
+// result of the rules' round also has the pods of namespaces that the caller may not see.
 func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*rising, error) {
 	if found := s.Search.recent(); found != nil {
 		return found, nil

@@ -74,8 +74,8 @@ func (r *run) readKills(ctx context.Context) (err error) {
 	return err
 }
 
-// fetchKills queries the events of the kills that the current states no longer show: those of deleted pods, and
-// those before a container's last restart.
+// fetchKills queries the events of the kills that the current states no longer show: kills in deleted pods, and
+// kills before a container's last restart.
 func (r *run) fetchKills(ctx context.Context) foundKills {
 	during := period.Period{From: r.facts.Now - problems.Window, To: r.facts.Now + 1}
 	q := states.Query{

@@ -20,6 +20,7 @@ import (
 // Eight requests share two connections. Those that wait fail the node only if the others make no progress.
 func TestWaitForConnection(t *testing.T) {
 	const seconds = 10
+	const secondConnectionAfter = 250 * time.Millisecond
 	work := func(w http.ResponseWriter, _ *http.Request) {
 		for range seconds {
 			time.Sleep(time.Second)
@@ -35,7 +36,7 @@ func TestWaitForConnection(t *testing.T) {
 		took     time.Duration
 		broken   int
 	}{
-		"all get their turn": {work, time.Minute, 8, 4 * seconds * time.Second, 0},
+		"all get their turn": {work, time.Minute, 8, 4*seconds*time.Second + secondConnectionAfter, 0},
 		"time runs out":      {work, 20 * time.Second, 2, 18 * time.Second, 0},
 		"the agent hangs":    {hang, time.Minute, 0, DefaultNodeTimeout, 1},
 	} {

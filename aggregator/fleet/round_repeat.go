@@ -37,7 +37,7 @@ func (r *roundRun) finish(ctx context.Context, begin admission) {
 	}
 	timeout := timeLeftOf(ctx) / 3 // A few nodes must leave the others time for the next round.
 	if len(forTrusted) > len(r.nodes)/2 {
-		timeout = timeLeftOf(ctx) * 4 / 5
+		timeout = timeLeftOf(ctx) * 9 / 10 // The fan-out gives each node only nine tenths of this.
 	}
 	r.repeat(ctx, begin, timeout, forTrusted)
 	waiting := r.slowCalls(forTenants)

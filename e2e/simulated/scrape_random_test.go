@@ -448,7 +448,7 @@ func (s *turnover) updateAggregators() {
 // stopAggregators stops all aggregators just after they have confirmed the lists, and too briefly for agents to notice. A pod
 // starts meanwhile.
 func (s *turnover) stopAggregators() {
-	const confirmedAt = 22 * time.Second
+	const confirmedAt = 25 * time.Second
 	s.poll(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute + confirmedAt)))
 	s.withoutAggregators(func() {
 		s.wait(s.between(time.Second, 10*time.Second))

@@ -176,7 +176,7 @@ func (m *Manager) batchWithCompanions(ctx context.Context, at time.Time, queries
 	}
 	var parts []part
 	all := slices.Clone(queries)
-	for _, companion := range append(slices.Clip(m.env.Companions), settledChecks{m}) {
+	for _, companion := range append(slices.Clip(m.env.Companions), checkSteps{m}) {
 		if due, accept := companion.Due(at); accept != nil {
 			parts = append(parts, part{len(all), len(all) + len(due), accept})
 			all = append(all, due...)

@@ -48,6 +48,10 @@ type evaluatorFunc func(q promql.Query) promql.BatchResult
 
 func (f evaluatorFunc) Batch(_ context.Context, queries []promql.Query) (results []promql.BatchResult) {
 	for _, q := range queries {
+		if q.Check != nil {
+			results = append(results, promql.BatchResult{Err: mismatch.ErrUnfinished})
+			continue
+		}
 		results = append(results, f(q))
 	}
 	return results

@@ -99,7 +99,7 @@ type Manager struct {
 	// started is when the aggregator became ready. It has not watched objects before that time.
 	started time.Time
 	store   storeState
-	// nextCheck is the earliest time at which selectors are checked again.
+	// nextCheck is the earliest time at which urgent checks of selectors are finished again.
 	nextCheck time.Time
 	// sent holds the alerts of the last notification.
 	sent []Alert
@@ -194,7 +194,7 @@ func (m *Manager) Run(ctx context.Context) {
 		}
 		m.checkComplete()
 		m.record(now)
-		m.checkSelectors(ctx, now)
+		m.finishUrgentChecks(ctx, now)
 	}
 }
 

@@ -16,10 +16,10 @@ import (
 const (
 	// maxCheckedSelectors limits the selectors of a rule that are checked for mistakes.
 	maxCheckedSelectors = 8
-	// A manager checks selectors every checkEvery, for at most checkTime. It then checks up to maxChecks, of which
-	// maxNamespaceChecks may belong to one untrusted namespace.
-	checkEvery, checkTime         = time.Minute, 2 * time.Second
+	// A batch of rules has a step of up to maxChecks checks, of which maxNamespaceChecks may belong to one untrusted namespace.
 	maxChecks, maxNamespaceChecks = 50, 10
+	// A manager finishes urgent checks every checkEvery, for at most checkTime.
+	checkEvery, checkTime = time.Minute, 2 * time.Second
 	// maxCheckPause is the longest time between two checks of a selector. maxHintPause applies while it has a hint.
 	maxCheckPause, maxHintPause = time.Hour, 5 * time.Minute
 	// replayCheckTime limits the time for checking the selectors of all rules of a replay.
@@ -79,8 +79,8 @@ func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) 
 	s.finish(found, err, at)
 }
 
-// isSettled reports whether the selector's first checks are over. Later ones are not urgent, and share the requests of the rules.
-func (s *checkedSelector) isSettled() bool { return s.pause >= maxHintPause }
+// isUrgent reports whether a step has found no series for a new selector. Its author is probably waiting for the outcome.
+func (s *checkedSelector) isUrgent() bool { return s.progress != nil && s.pause < maxHintPause }
 
 // finish updates the hint and the time of the next check. A check that fails keeps the hint.
 func (s *checkedSelector) finish(found mismatch.Finding, err error, at time.Time) {
@@ -115,30 +115,32 @@ func (n *needs) explains(metric string) bool {
 	})
 }
 
-// checkSelectors checks the unsettled selectors of the working rules that have waited longest. Their hints appear with the next evaluation.
-func (m *Manager) checkSelectors(ctx context.Context, now time.Time) {
+// finishUrgentChecks runs the urgent checks to their end, with requests of their own. Their hints appear with the next evaluation.
+func (m *Manager) finishUrgentChecks(ctx context.Context, now time.Time) {
 	if now.Before(m.nextCheck) {
 		return
 	}
 	m.nextCheck = now.Truncate(checkEvery).Add(checkEvery)
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	for _, due := range m.dueSelectors(now, false) {
+	for _, due := range m.dueSelectors(now) {
 		if ctx.Err() != nil {
 			return
 		}
-		due.next = now.Add(maxCheckPause) // in case of a panic, which the guard logs
-		_ = m.guard(due.rule, func() { due.check(ctx, m.env.Evaluator, now) })
+		if due.isUrgent() && due.rule.status.Health == OK {
+			due.next = now.Add(maxCheckPause) // in case of a panic, which the guard logs
+			_ = m.guard(&due.rule.tracker, func() { due.check(ctx, m.env.Evaluator, now) })
+		}
 	}
 }
 
-// settledChecks is the [Companion] that checks the settled selectors of a manager.
-type settledChecks struct{ manager *Manager }
+// checkSteps is the [Companion] that takes one step of each due check of a selector. If the selector has series, the first step
+// ends its check.
+type checkSteps struct{ manager *Manager }
 
 // Due implements [Companion].
-func (c settledChecks) Due(at time.Time) (queries []promql.Query, accept func([]promql.BatchResult)) {
-	now := time.Now()
-	all := c.manager.dueSelectors(now, true)
+func (c checkSteps) Due(at time.Time) (queries []promql.Query, accept func([]promql.BatchResult)) {
+	all := c.manager.dueSelectors(at)
 	for _, s := range all {
 		if s.progress == nil {
 			s.progress = &mismatch.Progress{Matchers: s.matchers}
@@ -148,7 +150,7 @@ func (c settledChecks) Due(at time.Time) (queries []promql.Query, accept func([]
 	return queries, func(results []promql.BatchResult) {
 		for i, s := range all {
 			if !errors.Is(results[i].Err, mismatch.ErrUnfinished) {
-				s.finish(queries[i].Check.Finding, results[i].Err, now)
+				s.finish(queries[i].Check.Finding, results[i].Err, at)
 			}
 		}
 	}
@@ -157,22 +159,23 @@ func (c settledChecks) Due(at time.Time) (queries []promql.Query, accept func([]
 // A dueSelector is a selector that is due for a check, with its rule.
 type dueSelector struct {
 	*checkedSelector
-	rule *tracker
+	rule *scheduled
 }
 
-// dueSelectors returns the settled or the unsettled selectors to check, longest wait first, within the limits.
-func (m *Manager) dueSelectors(now time.Time, settled bool) (all []dueSelector) {
+// dueSelectors returns the selectors to check, longest wait first, within the limits.
+func (m *Manager) dueSelectors(now time.Time) (all []dueSelector) {
 	for _, g := range m.groups {
 		for _, r := range g.rules {
-			if r.needs == nil || r.status.Health != OK {
+			mayWork := r.status.Health == OK || r.status.Health == Unknown
+			if r.needs == nil || !mayWork {
 				continue
 			}
 			for _, s := range r.needs.selectors {
 				if s.next.IsZero() { // A namespace that keeps editing its rules must not get ahead of the others.
 					s.next = now
 				}
-				if !now.Before(s.next) && s.isSettled() == settled {
-					all = append(all, dueSelector{s, &r.tracker})
+				if !now.Before(s.next) {
+					all = append(all, dueSelector{s, r})
 				}
 			}
 		}

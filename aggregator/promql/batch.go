@@ -17,6 +17,9 @@ import (
 // A query within a namespace may select 1/namespacePart of [Config.MaxSamples].
 const namespacePart = 10
 
+// checksTenant gives the checks of trusted selectors the limits of a tenant, so that they delay no rule. It is no valid namespace.
+const checksTenant = "/checks"
+
 // A Query is an instant query in a batch.
 type Query struct {
 	Text string
@@ -43,7 +46,7 @@ type BatchResult struct {
 // each node; see [batch.Run]. Equal queries are evaluated once.
 //
 // A query fails alone. Missing nodes never fail it, whatever [Config.Partial] is, and the coverage of its
-// result names them. Queries with a namespace start last, in turns by namespace, and have lower limits on samples and time.
+// result names them. Checks and queries with a namespace start last, in turns by namespace, and have lower limits on samples and time.
 func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	outcomes := map[Query]*BatchResult{}
 	rules := e.Recordings()
@@ -64,11 +67,11 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 				return err
 			})
 		}}
-		if q.Namespace == "" {
+		if q.Namespace == "" && q.Check == nil {
 			trusted = append(trusted, scheduled)
 		} else {
 			scheduled.Timeout = e.cfg.Timeout
-			scheduled.Tenant = q.Namespace
+			scheduled.Tenant = cmp.Or(q.Namespace, checksTenant)
 			confined = append(confined, scheduled)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/mismatch"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -43,6 +44,36 @@ func TestOneNamespaceCannotUseUpTheChecksOfSelectors(t *testing.T) {
 		}
 		if got, limit := evaluator.checks.Load(), int64(3*(maxNamespaceChecks+1)); got > limit {
 			t.Errorf("got %d checks in three evaluations, want at most %d", got, limit)
+		}
+	})
+}
+
+// An allMatching is like an allMistaken, but each step in a batch finds series.
+type allMatching struct {
+	allMistaken
+	steps *atomic.Int64
+}
+
+func (e allMatching) Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+	results := e.Evaluator.Batch(ctx, queries)
+	for i, q := range queries {
+		if q.Check != nil {
+			e.steps.Add(1)
+			q.Check.Finding = mismatch.Finding{Matches: true}
+			results[i].Err = nil
+		}
+	}
+	return results
+}
+
+func TestSelectorWithSeriesIsCheckedOnlyInTheBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		evaluator := allMatching{allMistaken{constant(), new(atomic.Int64)}, new(atomic.Int64)}
+		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})
+		start(t, Config{}, Env{Rules: rules, Evaluator: evaluator}, new(inbox))
+		after(10)
+		if steps, checks := evaluator.steps.Load(), evaluator.checks.Load(); steps != 1 || checks != 0 {
+			t.Errorf("got %d steps and %d whole checks, want only one step", steps, checks)
 		}
 	})
 }

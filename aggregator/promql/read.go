@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,11 +11,13 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -60,18 +63,7 @@ func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storag
 	if err != nil {
 		return err
 	}
-	for _, s := range m.Samples {
-		if err := q.fetch(ctx, s, hints, set); err != nil {
-			return err
-		}
-	}
-	if err := q.fetchObjects(ctx, m, hints, set); err != nil {
-		return err
-	}
-	if err := q.fetchCollected(ctx, m, hints, set); err != nil {
-		return err
-	}
-	if err := q.fetchScraped(ctx, m, hints, set); err != nil {
+	if err := q.fetchStored(ctx, m, hints, set); err != nil {
 		return err
 	}
 	for _, r := range m.Rules {
@@ -85,6 +77,37 @@ func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storag
 		}
 	}
 	return ctx.Err()
+}
+
+// fetchStored adds the series that no rule computes. It reads the scraped series beside the others, so that a selector
+// of both, such as up, needs only one round.
+func (q *querier) fetchStored(ctx context.Context, m selector.Selector, hints *storage.SelectHints, set *seriesset.Set) error {
+	if !m.Scraped {
+		return q.fetchBuiltin(ctx, m, hints, set)
+	}
+	scraped := q.newSet()
+	var scrapedErr error
+	reading := batch.NewGroup(ctx, 1)
+	reading.Go(func() {
+		scrapedErr = obs.Guard(q.log, func() error { return q.fetchScraped(ctx, m, hints, scraped) })
+	})
+	err := obs.Guard(q.log, func() error { return q.fetchBuiltin(ctx, m, hints, set) })
+	reading.Wait()
+	set.Absorb(scraped)
+	return cmp.Or(err, scrapedErr)
+}
+
+// fetchBuiltin adds the series of the summary, of objects and of sources.
+func (q *querier) fetchBuiltin(ctx context.Context, m selector.Selector, hints *storage.SelectHints, set *seriesset.Set) error {
+	for _, s := range m.Samples {
+		if err := q.fetch(ctx, s, hints, set); err != nil {
+			return err
+		}
+	}
+	if err := q.fetchObjects(ctx, m, hints, set); err != nil {
+		return err
+	}
+	return q.fetchCollected(ctx, m, hints, set)
 }
 
 // selectFleet queries the fleet. The parts of the result end early when ctx does, so the caller

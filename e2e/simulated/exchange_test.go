@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -177,6 +178,9 @@ func withAllRules(t *testing.T, test func(c *churn)) {
 func TestRequestsOfAMinute(t *testing.T) {
 	t.Parallel()
 	withAllRules(t, func(c *churn) {
+		// Both nodes and targets have an up.
+		_, requests := c.wantBatch([]promql.Query{{Text: "avg by (job) (up)", Time: time.Now().Add(-2 * resolution)}})
+		c.wantRequestsForSeries(requests, 1)
 		c.wantFewRequests()
 		c.wantFewRequestsInOverload()
 	})

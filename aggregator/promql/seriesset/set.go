@@ -45,6 +45,14 @@ func (s *Set) Add(one *Series) error {
 	return s.Reserve(seriesOverhead + int64(one.labels.ByteSize()))
 }
 
+// Absorb moves the series, the annotations and the memory of another set to s. Both must have the same account.
+func (s *Set) Absorb(other *Set) {
+	s.Series = append(s.Series, other.Series...)
+	s.Annotations.Merge(other.Annotations)
+	s.bytes += other.bytes
+	*other = Set{Memory: other.Memory}
+}
+
 // Release drops the series, and returns their memory to the query.
 func (s *Set) Release() {
 	s.Memory.Release(s.bytes)

@@ -96,7 +96,8 @@ func (s *search) queries(lowest float64) (all []promql.Query) {
 		for _, st := range c.statuses {
 			failed = append(failed, sum(selector.With(c.failure(st)...))+" > 0")
 		}
-		text := fmt.Sprintf("(%s) / %s >= %v", strings.Join(failed, " or "), sum(selector), suspectShare*lowest)
+		// Without a filter, the divisor would be narrowed to the dividend's pods, and take a further round.
+		text := fmt.Sprintf("(%s) / (%s > 0) >= %v", strings.Join(failed, " or "), sum(selector), suspectShare*lowest)
 		all = append(all, promql.Query{Text: text, Time: s.at, NoMachines: true})
 	}
 	return all

@@ -228,8 +228,16 @@ func TestSearchesRecoverFromLostNodes(t *testing.T) {
 		c.advance(220)
 		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
 
+		// The kubelet returns between the time of a search and its round.
+		c.advance(243)
+		c.nodes["node-3"].failing(nil)
+		c.advance(285)
+		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
+		c.advance(345)
+		c.wantAbsent(path, `"volume_full"`)
+
 		c.destroy("node-3")
-		c.advance(700)
+		c.advance(820)
 		c.wantAbsent(path, `"volume_full"`, `"throttled"`)
 	})
 }

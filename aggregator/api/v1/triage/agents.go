@@ -48,7 +48,7 @@ func (r *run) readAgents(ctx context.Context) error {
 	}
 	r.readVolumes(found)
 	if hasPods {
-		r.readThrottling(found[throttlingSearch])
+		r.readThrottling(found.results[throttlingSearch])
 	}
 	return nil
 }

@@ -33,7 +33,11 @@ const (
 )
 
 // A searchResult has the result of each query. It is immutable.
-type searchResult [searches]promql.BatchResult
+type searchResult struct {
+	// at is the time for which the queries were evaluated.
+	at      time.Time
+	results [searches]promql.BatchResult
+}
 
 // A Search finds the full volumes and the throttled containers of all namespaces. It joins the rules' round. If no round
 // has run it recently, a request does. It is safe for concurrent use.
@@ -42,9 +46,8 @@ type Search struct {
 	Batch func(context.Context, []promql.Query) []promql.BatchResult
 
 	mu sync.Mutex
-	// last is the result of the last round, or nil. at is the time for which it was evaluated.
+	// last is the result of the last round, or nil.
 	last *searchResult
-	at   time.Time
 
 	requested cache[*searchResult]
 }
@@ -62,14 +65,14 @@ func (s *Search) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isBackfill := time.Since(at) >= searchMaxAge
-	if isBackfill || at.Sub(s.at).Abs() < searchEvery {
+	hasRecent := s.last != nil && at.Sub(s.last.at).Abs() < searchEvery
+	if isBackfill || hasRecent {
 		return nil, nil
 	}
 	return searchQueries(at), func(results []promql.BatchResult) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.last = new(searchResult(results))
-		s.at = at
+		s.last = &searchResult{at: at, results: [searches]promql.BatchResult(results)}
 	}
 }
 
@@ -77,7 +80,7 @@ func (s *Search) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)) 
 func (s *Search) ofRound() *searchResult {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.at).Abs() >= searchMaxAge {
+	if s.last == nil || time.Since(s.last.at).Abs() >= searchMaxAge {
 		return nil
 	}
 	return s.last
@@ -92,9 +95,10 @@ func (s *Search) recent(ctx context.Context, deadline time.Time, share bool) (*s
 	return s.requested.get(ctx, "", searchEvery, deadline, func() (*searchResult, bool) {
 		ctx, cancel := context.WithDeadline(query.Unrestricted(ctx), deadline)
 		defer cancel()
-		results := s.Batch(ctx, searchQueries(time.Now()))
+		at := time.Now()
+		results := s.Batch(ctx, searchQueries(at))
 		hasFailed := slices.ContainsFunc(results, func(r promql.BatchResult) bool { return r.Err != nil })
-		return new(searchResult(results)), share && !hasFailed
+		return &searchResult{at: at, results: [searches]promql.BatchResult(results)}, share && !hasFailed
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
@@ -160,6 +161,35 @@ func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
 	}
 }
 
+func TestInterruptedVolumesAreUnchecked(t *testing.T) {
+	gap := func(p period.Period) coverage.Coverage {
+		return coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1", Outcome: coverage.NoSamples}}, GapPeriods: period.Set{p}}
+	}
+	loss := func(p period.Period) coverage.Coverage {
+		return coverage.Coverage{Lost: []coverage.Absence{{Node: "node-1", From: p.From, To: p.To}}}
+	}
+	const unchecked = "not [volume_full]"
+	for name, tt := range map[string]struct {
+		covered func(period.Period) coverage.Coverage
+		ago     int64 // seconds since its end
+		want    string
+	}{
+		"a gap until now":  {gap, 0, unchecked},
+		"an earlier gap":   {gap, 40, ""},
+		"a loss until now": {loss, 0, unchecked},
+		"an earlier loss":  {loss, 40, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			end := time.Now().Unix() - tt.ago
+			covered := tt.covered(period.Period{From: end - 300, To: end})
+			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != tt.want {
+				t.Errorf("%s: got %q, want %q", name, got, tt.want)
+			}
+		})
+	}
+}
+
 // A killCounter counts the queries for kills.
 type killCounter struct {
 	Fleet
@@ -275,6 +305,10 @@ func TestThrottling(t *testing.T) {
 		"another namespace":    {result: throttled("vault", "vault-1")},
 		"a deleted pod":        {result: throttled("shop", "shop-gone")},
 		"source off":           {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
+		"a gap": {
+			result: resultOf(nil, coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1"}}}),
+			want:   "[throttled]: the metrics of cAdvisor on 1 of 2 nodes could not be read in full",
+		},
 		"source off elsewhere": {result: off("node-without-shop")},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -50,7 +52,7 @@ func inodesQuery() string {
 
 // readVolumes takes the full volumes from a search.
 func (r *run) readVolumes(found *searchResult) {
-	results := []promql.BatchResult{found[spaceSearch], found[availableSearch], found[inodesSearch]}
+	results := []promql.BatchResult{found.results[spaceSearch], found.results[availableSearch], found.results[inodesSearch]}
 	if slices.ContainsFunc(results, func(result promql.BatchResult) bool { return result.Err != nil }) {
 		r.skip("the search for full volumes failed or timed out", problems.VolumeFull)
 		return
@@ -67,13 +69,13 @@ func (r *run) readVolumes(found *searchResult) {
 		}
 		return volumes[at]
 	}
-	for l, free := range r.selected(found[spaceSearch]) {
+	for l, free := range r.selected(found.results[spaceSearch]) {
 		volumeOf(l).Space = 1 - free
 	}
-	for l, bytes := range r.selected(found[availableSearch]) {
+	for l, bytes := range r.selected(found.results[availableSearch]) {
 		volumeOf(l).Available = uint64(math.Round(bytes))
 	}
-	for l, free := range r.selected(found[inodesSearch]) {
+	for l, free := range r.selected(found.results[inodesSearch]) {
 		volumeOf(l).Inodes = 1 - free
 	}
 	for _, v := range volumes {
@@ -81,7 +83,8 @@ func (r *run) readVolumes(found *searchResult) {
 			r.facts.Volumes = append(r.facts.Volumes, *v)
 		}
 	}
-	if unread := r.countNeeded(r.unreadVolumes(results)); unread > 0 {
+	lacking := slices.Concat(r.unreadVolumes(results), r.interruptedVolumes(found))
+	if unread := r.countNeeded(lacking); unread > 0 {
 		r.skip("the volumes of "+obs.Count(unread, "node")+" could not be read", problems.VolumeFull)
 	}
 }
@@ -97,6 +100,27 @@ func (r *run) unreadVolumes(results []promql.BatchResult) (nodes []string) {
 			if m.Age > model.StaleSlots*r.Resolution {
 				nodes = append(nodes, m.Node)
 			}
+		}
+	}
+	return nodes
+}
+
+// interruptedVolumes returns the nodes that respond, but have a gap or a loss at the time of a search. It ignores the
+// query for inodes, whose coverage describes a whole day.
+func (r *run) interruptedVolumes(found *searchResult) (nodes []string) {
+	covered := &found.results[spaceSearch].Result.Coverage
+	// The slot of the search counts, and so does the slot before it: a kubelet that has restarted omits the volumes at first.
+	slot := int64(r.Resolution / time.Second)
+	at := found.at.Unix()
+	newest := period.Period{From: at - at%slot - slot, To: at + 1}
+	if len(covered.GapPeriods.Within(newest)) > 0 {
+		for _, m := range covered.Gaps {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	for _, a := range covered.Lost {
+		if a.To > newest.From {
+			nodes = append(nodes, a.Node)
 		}
 	}
 	return nodes

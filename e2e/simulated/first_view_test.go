@@ -27,7 +27,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// cachedPaths are the requests of the page's first view that the cache serves. The second ranking of nodes is that of 5000.
+// cachedPaths are the requests of the page's first view that the cache serves. The second ranking of nodes has the step for 5000 nodes.
 var cachedPaths = []string{
 	"/api/v1/top/namespaces?step=30&window=3585&sort=memory&by=peak&limit=1000&p95=means",
 	"/api/v1/top/nodes?window=3600&step=30&limit=0",
@@ -57,8 +57,8 @@ func (a *aggregator) respondWithin(ctx context.Context, path string) *httptest.R
 	return w
 }
 
-// compareCached fails the test if a response from the cache differs from that of the agents. It returns the number of
-// comparisons. It omits those in which a request has waited for an agent, because their periods differ.
+// compareCached fails the test if a response from the cache differs from the agents' response. It returns the number of
+// comparisons. It omits the comparisons in which a request has waited for an agent, because their periods differ.
 func (f *fleet) compareCached() (compared int) {
 	f.t.Helper()
 	duration := regexp.MustCompile(`"elapsed\w*":[^,}]*`)

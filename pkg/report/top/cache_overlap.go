@@ -47,8 +47,8 @@ func (o *Overlap) note(node string, s *summary) {
 	o.needsProbes = o.needsProbes || s.tracks[cpu].varies() || s.tracks[memory].varies()
 }
 
-// Overcounts reports whether the cached sums have samples that no record has. The ranking would then differ from that of
-// the nodes, and the cache must be replaced.
+// Overcounts reports whether the cached sums have samples that no record has. The ranking would then differ from the
+// nodes' ranking, and the cache must be replaced.
 func (o *Overlap) Overcounts() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

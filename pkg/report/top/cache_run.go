@@ -17,7 +17,7 @@ func (o *Operation) IsCacheable() bool {
 }
 
 // A CacheRun runs an operation for some nodes on a [Cache], which must not change meanwhile. Its records are
-// equivalent to those of [Operation.Run].
+// equivalent to the records of [Operation.Run].
 type CacheRun struct {
 	cache  *Cache
 	filter *state.Filter

@@ -3,7 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -13,8 +13,8 @@ import (
 // shortestLeak is the shortest run whose OOM kill suggests a leak, in seconds. An earlier kill suggests a costly start.
 const shortestLeak = 1800
 
-// LeakLimit returns the memory limit of a running container, in bytes, or 0 if it has none of its own.
-func (f *Facts) LeakLimit(pod Name, container string) float64 {
+// leakLimit returns the memory limit of a running container, in bytes, or 0 if it has none of its own.
+func (f *Facts) leakLimit(pod Name, container string) float64 {
 	o := f.Pods[pod]
 	if o == nil || !f.active(o) || statusOf(o, container).Running == 0 {
 		return 0
@@ -22,26 +22,48 @@ func (f *Facts) LeakLimit(pod Name, container string) float64 {
 	return specOf(o, container).Limits.Of("memory")
 }
 
-// leaks finds the containers whose memory will soon reach their limit.
+// LimitsAtRisk returns a function like leakLimit that returns 0 unless growth would be a problem for the container.
 //
 // Steady growth is not enough. A healthy JVM touches new pages of its heap at a constant rate, often for hours, and
 // stops without slowing down first. So the container must have hit its limit before, or be near it.
+func (f *Facts) LimitsAtRisk() func(pod Name, container string) float64 {
+	type place struct {
+		pod       Name
+		container string
+	}
+	near := map[place]bool{}
+	for i := range f.Memory {
+		if m := &f.Memory[i]; f.IsNearLimit(m) {
+			near[place{m.Pod, m.Container}] = true
+		}
+	}
+	outgrown := sync.OnceValue(f.outgrownLimits)
+	return func(pod Name, container string) float64 {
+		limit := f.leakLimit(pod, container)
+		if limit == 0 || near[place{pod, container}] {
+			return limit
+		}
+		if outgrown()[programOf(pod, f.Pods[pod], container)] < limit {
+			return 0
+		}
+		return limit
+	}
+}
+
+// leaks finds the containers whose memory will soon reach their limit; see [Facts.LimitsAtRisk].
 func leaks(f *Facts) (all []Problem) {
 	if len(f.Growing) == 0 {
 		return nil
 	}
-	outgrown := f.outgrownLimits()
+	limitAtRisk := f.LimitsAtRisk()
 	for _, c := range f.Growing {
 		pod := Name{c.Namespace, c.Pod}
-		limit := f.LeakLimit(pod, c.Name)
+		limit := limitAtRisk(pod, c.Name)
 		if limit == 0 || uint64(limit) != c.Limit || !c.Urgent(f.Now) {
 			continue
 		}
 		o := f.Pods[pod]
-		if statusOf(o, c.Name).Running > c.Since { // The growth is that of an earlier run.
-			continue
-		}
-		if outgrown[programOf(pod, o, c.Name)] < limit && !f.isNearLimit(pod, c.Name) {
+		if statusOf(o, c.Name).Running > c.Since { // The growth belongs to an earlier run.
 			continue
 		}
 		p := aboutPod(pod, o, c.Name, MemoryLeak, Warning)
@@ -78,17 +100,6 @@ func (f *Facts) outgrownLimits() map[program]float64 {
 		}
 	}
 	return limits
-}
-
-// isNearLimit reports whether a container's newest sample is at the share [Full] of its limit.
-func (f *Facts) isNearLimit(pod Name, container string) bool {
-	return slices.ContainsFunc(f.Memory, func(m Memory) bool {
-		if m.Pod != pod || m.Container != container {
-			return false
-		}
-		limit := f.Limit(&m)
-		return limit > 0 && float64(m.Bytes) >= Full*limit
-	})
 }
 
 // inAbout returns a phrase such as "in about 2 h 10 min".

@@ -67,3 +67,25 @@ func TestLeakNeedsMoreThanGrowth(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyLimitsAtRiskAreSearched(t *testing.T) {
+	f := Facts{Pods: map[Name]*state.Object{}}
+	for name, last := range map[string]*state.Termination{
+		"calm":   nil,
+		"near":   nil,
+		"killed": {Reason: state.OOMKilled, Started: 1, Finished: 1 + shortestLeak},
+	} {
+		app := state.Container{Name: "app", Resources: state.Resources{Limits: state.Amounts{{Resource: "memory", Value: 100}}}}
+		f.Pods[Name{"shop", name}] = &state.Object{Pod: &state.Pod{
+			Phase: "Running", Spec: &state.PodSpec{Containers: []state.Container{app}},
+			Containers: []state.ContainerStatus{{Name: "app", Running: 2000, Last: last}},
+		}}
+	}
+	f.Memory = []Memory{{Pod: Name{"shop", "near"}, Container: "app", Slot: 3000, Bytes: 95}}
+	limitOf := f.LimitsAtRisk()
+	for name, want := range map[string]float64{"calm": 0, "near": 100, "killed": 100, "gone": 0} {
+		if got := limitOf(Name{"shop", name}, "app"); got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}

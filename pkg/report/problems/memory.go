@@ -24,14 +24,31 @@ func (f *Facts) Limit(m *Memory) float64 {
 	switch {
 	case o == nil, o.Pod.Node != m.Node, m.Slot < o.Created, !f.active(o):
 		return 0
-	case m.Container == "":
-		return o.Pod.Spec.Limits.Of("memory")
 	case slices.ContainsFunc(o.Pod.Containers, func(c state.ContainerStatus) bool {
 		return c.Name == m.Container && (c.Running == 0 || c.Running > m.Slot)
 	}):
 		return 0
 	}
-	return specOf(o, m.Container).Limits.Of("memory")
+	return memoryLimitOf(o, m.Container)
+}
+
+// memoryLimitOf returns the memory limit of a container or, if the name is empty, of the pod. It is 0 if there is none.
+func memoryLimitOf(o *state.Object, container string) float64 {
+	if container == "" {
+		return o.Pod.Spec.Limits.Of("memory")
+	}
+	return specOf(o, container).Limits.Of("memory")
+}
+
+// IsNearLimit reports whether a sample is at the share [Full] of its [Facts.Limit]. It reads only the specification of most pods.
+func (f *Facts) IsNearLimit(m *Memory) bool {
+	o := f.Pods[m.Pod]
+	if o == nil {
+		return false
+	}
+	limit := memoryLimitOf(o, m.Container)
+	isNear := limit > 0 && float64(m.Bytes) >= Full*limit
+	return isNear && f.Limit(m) > 0
 }
 
 // nearLimits finds the containers near their limit, and the pods near theirs that have no such container.

@@ -27,34 +27,49 @@ type foundKills struct {
 	failed bool
 }
 
+// whyLate is the reason for the checks whose shared query has outlasted a request.
+const whyLate = "the agents did not respond within the timeout"
+
 // readAgents reads the past OOM kills, the full volumes and the throttling. A failure leaves the other checks intact.
-func (r *run) readAgents(ctx context.Context) error {
+func (r *run) readAgents() {
+	if r.pods.Empty() {
+		return
+	}
+	r.facts.Kills = r.fetched.kills.events
+	if lacks := r.fetched.kills.lacks; lacks != "" {
+		r.skip(lacks, problems.OOMKill)
+	}
+	found := r.fetched.search
+	if found == nil {
+		r.skip(whyLate, problems.VolumeFull, problems.Throttled)
+		return
+	}
+	r.readVolumes(found)
+	if r.recordsPods() {
+		r.readThrottling(found.results[throttlingSearch])
+	}
+}
+
+// recordsPods reports whether pods are watched. Otherwise, readStates reports the checks that need them.
+func (r *run) recordsPods() bool { return r.Fleet.Unrecorded(state.KindPod) == nil }
+
+// awaitSearch fetches the result of the search for volumes and throttling.
+func (r *run) awaitSearch(ctx context.Context) (err error) {
 	if r.pods.Empty() {
 		return nil
 	}
-	hasPods := r.Fleet.Unrecorded(state.KindPod) == nil // Otherwise, readStates has reported the checks that need them.
-	if hasPods {
-		if err := r.readKills(ctx); err != nil {
-			return err
-		}
-	}
-	found, err := r.Search.recent(ctx, r.deadline, r.request.Timeout >= r.Timeout)
+	r.fetched.search, err = r.Search.recent(ctx, r.deadline, r.request.Timeout >= r.Timeout)
 	if errors.Is(err, errLate) {
-		r.skip("the agents did not respond within the timeout", problems.VolumeFull, problems.Throttled)
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	r.readVolumes(found)
-	if hasPods {
-		r.readThrottling(found.results[throttlingSearch])
-	}
-	return nil
+	return err
 }
 
-// readKills reads the past kills. Requests share a query that the fleet's cache cannot serve, because it may go to all nodes.
-func (r *run) readKills(ctx context.Context) (err error) {
+// awaitKills fetches the past kills. Requests share a query that the fleet's cache cannot serve, because it may go to all nodes.
+func (r *run) awaitKills(ctx context.Context) (err error) {
+	if r.pods.Empty() || !r.recordsPods() {
+		return nil
+	}
 	var found foundKills
 	if r.Fleet.CachesEvents() {
 		found = r.fetchKills(ctx)
@@ -65,12 +80,9 @@ func (r *run) readKills(ctx context.Context) (err error) {
 		})
 	}
 	if errors.Is(err, errLate) {
-		found, err = foundKills{lacks: "the agents did not respond within the timeout"}, nil
+		found, err = foundKills{lacks: whyLate}, nil
 	}
-	r.facts.Kills = found.events
-	if found.lacks != "" {
-		r.skip(found.lacks, problems.OOMKill)
-	}
+	r.fetched.kills = found
 	return err
 }
 

@@ -24,24 +24,41 @@ type foundLeaks struct {
 	lacks   string
 }
 
-// readLeaks reads the containers whose memory grows. A failed search is cached too, so that it does not delay every request.
-func (r *run) readLeaks(ctx context.Context) error {
-	if r.Leaks == nil || len(r.facts.Pods) == 0 {
+// awaitLeaks fetches the containers whose memory grows. A failed search is cached too, so that it does not delay every request.
+//
+// The run that searches needs the facts, and reads them without a turn. Only one run of a scope searches at a time.
+func (r *run) awaitLeaks(ctx context.Context, readFacts func() error) error {
+	if r.Leaks == nil || r.pods.Empty() {
 		return nil
 	}
-	found, err := r.leaks.get(ctx, r.pods.Key(), leaksMaxAge, r.deadline, func() (foundLeaks, bool) {
-		growing, lacks, err := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LeakLimit, r.needs, time.Until(r.deadline))
+	searches := &r.leaks
+	if r.selectsAll() {
+		searches = &r.leaksOfAll
+	}
+	found, err := searches.get(ctx, r.pods.Key(), leaksMaxAge, r.deadline, func() (foundLeaks, bool) {
+		if readFacts() != nil || len(r.facts.Pods) == 0 { // The checks return that error.
+			return foundLeaks{}, false
+		}
+		growing, lacks, err := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LimitsAtRisk(), r.needs, time.Until(r.deadline))
 		if err != nil {
 			growing, lacks = nil, "the search for growing memory failed or timed out, and is repeated within 5 minutes"
 		}
 		return foundLeaks{growing, lacks}, lacks == "" || r.request.Timeout >= r.Timeout
 	})
 	if errors.Is(err, errLate) {
-		found, err = foundLeaks{lacks: "the agents did not respond within the timeout"}, nil
+		found, err = foundLeaks{lacks: whyLate}, nil
 	}
-	r.facts.Growing = found.growing
-	if found.lacks != "" {
-		r.skip(found.lacks, problems.MemoryLeak)
-	}
+	r.fetched.leaks = found
 	return err
+}
+
+// readLeaks reads the containers whose memory grows.
+func (r *run) readLeaks() {
+	if len(r.facts.Pods) == 0 {
+		return
+	}
+	r.facts.Growing = r.fetched.leaks.growing
+	if lacks := r.fetched.leaks.lacks; lacks != "" {
+		r.skip(lacks, problems.MemoryLeak)
+	}
 }

@@ -13,27 +13,51 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
-// read calls visit with the last point of each series of a request.
-func (s *Source) read(ctx context.Context, q query.Request, columns []model.Metric, visit func(*query.Series, *columnar.Point)) (coverage.Coverage, error) {
-	q.Metrics = model.MetricsOf(columns...)
-	result, err := s.Fleet.Select(ctx, q)
-	if err != nil {
-		return coverage.Coverage{}, err
-	}
-	defer result.Close()
-	for one := range query.NewReader(q, result, columns).Series() {
+// newestSamples holds a part of the snapshot, which is not decoded yet.
+type newestSamples struct {
+	request query.Request
+	result  *query.Result
+	columns []model.Metric
+}
+
+// read calls visit with the last point of each series.
+func (n *newestSamples) read(visit func(*query.Series, *columnar.Point)) coverage.Coverage {
+	for one := range query.NewReader(n.request, n.result, n.columns).Series() {
 		if points := one.Points(); len(points) > 0 {
 			visit(one, &points[len(points)-1])
 		}
 	}
-	return result.Coverage, nil
+	return n.result.Coverage
 }
 
-// newest returns a request for the snapshot.
-func (r *run) newest(of model.Query) query.Request {
+// close releases the samples. n may be nil.
+func (n *newestSamples) close() {
+	if n != nil {
+		n.result.Close()
+	}
+}
+
+// fetchNewest fetches the newest samples of the nodes and pods that the caller may see.
+func (r *run) fetchNewest(ctx context.Context) (err error) {
+	if !r.nodes.Empty() {
+		r.fetched.nodes, err = r.newest(ctx, model.Query{}, model.CPU, model.WorkingSet)
+	}
+	if err == nil && !r.pods.Empty() {
+		r.fetched.pods, err = r.newest(ctx, model.Query{Pods: true, Namespace: r.request.Namespace}, model.WorkingSet)
+	}
+	return err
+}
+
+// newest returns some metrics of the snapshot.
+func (r *run) newest(ctx context.Context, of model.Query, columns ...model.Metric) (*newestSamples, error) {
 	q := query.Request{Query: of, Timeout: time.Until(r.deadline), ByNode: of.Pods}
 	q.Newest(r.Resolution)
-	return q
+	q.Metrics = model.MetricsOf(columns...)
+	result, err := r.Fleet.Select(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &newestSamples{request: q, result: result, columns: columns}, nil
 }
 
 // cover replaces the coverage of samples.
@@ -43,12 +67,12 @@ func (r *run) cover(c coverage.Coverage) {
 }
 
 // readNodes reads the load of the nodes, and which are missing.
-func (r *run) readNodes(ctx context.Context) error {
+func (r *run) readNodes() {
 	if r.nodes.Empty() {
-		return nil
+		return
 	}
 	unknown := 0
-	covered, err := r.read(ctx, r.newest(model.Query{}), []model.Metric{model.CPU, model.WorkingSet}, func(s *query.Series, p *columnar.Point) {
+	covered := r.fetched.nodes.read(func(s *query.Series, p *columnar.Point) {
 		var has model.Resources
 		if r.Allocatable != nil {
 			has = r.Allocatable(s.Node)
@@ -65,31 +89,28 @@ func (r *run) readNodes(ctx context.Context) error {
 	}
 	r.facts.Missing = slices.Clone(covered.Missing)
 	r.cover(covered)
-	return err
 }
 
 // readPods reads the memory of the containers and pods that are near their limits.
-func (r *run) readPods(ctx context.Context) error {
+func (r *run) readPods() {
 	if r.pods.Empty() {
-		return nil
+		return
 	}
-	q := r.newest(model.Query{Pods: true, Namespace: r.request.Namespace})
-	covered, err := r.read(ctx, q, []model.Metric{model.WorkingSet}, func(s *query.Series, p *columnar.Point) {
+	covered := r.fetched.pods.read(func(s *query.Series, p *columnar.Point) {
 		m := problems.Memory{Pod: problems.Name{Namespace: s.Namespace, Name: s.Pod}, Container: s.Container, Node: s.Node, Slot: p.Slot, Bytes: s.Values(p)[0]}
-		if limit := r.facts.Limit(&m); limit > 0 && float64(m.Bytes) >= problems.Full*limit {
+		if r.facts.IsNearLimit(&m) {
 			r.facts.Memory = append(r.facts.Memory, m)
 		}
 	})
 	if r.nodes.Empty() {
 		r.cover(covered)
-		return err
+		return
 	}
 	if len(covered.Missing) > len(r.covered.Missing) { // The samples of a node's pods may be unreadable while its own are not.
 		for _, m := range covered.Missing {
 			r.covered.MarkMissing(m)
 		}
 	}
-	return err
 }
 
 // share returns 0 if the whole is unknown.

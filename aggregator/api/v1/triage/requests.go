@@ -14,23 +14,35 @@ type Requests interface {
 	Findings(ctx context.Context) problems.RequestFindings
 }
 
-// readRequests reads the findings about the workloads that the caller may see. They may rest on the series of a trusted proxy,
-// like the result of a trusted rule.
-func (r *run) readRequests(ctx context.Context) error {
+// checksRequests reports whether the request may select workloads whose requests are checked.
+func (r *run) checksRequests() bool {
 	isOfWorkloads := r.request.Node == "" && r.request.Pod == ""
-	if r.Requests == nil || len(r.facts.Pods) == 0 || !isOfWorkloads {
-		return nil
+	return r.Requests != nil && isOfWorkloads && !r.pods.Empty()
+}
+
+// awaitRequests fetches the findings about all workloads.
+func (r *run) awaitRequests(ctx context.Context) {
+	if !r.checksRequests() {
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Until(r.deadline)/2)
 	defer cancel()
-	found := r.Requests.Findings(ctx)
+	r.fetched.requests = r.Requests.Findings(ctx)
+}
+
+// readRequests reads the findings about the workloads that the caller may see. They may rest on the series of a trusted proxy,
+// like the result of a trusted rule.
+func (r *run) readRequests() {
+	if !r.checksRequests() || len(r.facts.Pods) == 0 {
+		return
+	}
+	found := &r.fetched.requests
 	r.facts.Failures = slices.DeleteFunc(slices.Clone(found.Failures), func(f problems.Failure) bool { return !r.concerns(f.Namespace) })
 	r.facts.Regressions = slices.DeleteFunc(slices.Clone(found.Regressions), func(f problems.Regression) bool { return !r.concerns(f.Namespace) })
 	if r.hasPodOn(found.MissingNodes) {
 		r.skip("the requests on a missing node are unknown", problems.FailingRequests)
 	}
 	r.skipLacks(found.Lacks)
-	return nil
 }
 
 // concerns reports whether the request selects a namespace, and the caller may see its pods.

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -66,9 +67,26 @@ type Source struct {
 	APIServer func() problems.APIServer
 
 	kills  cache[foundKills]
-	leaks  cache[foundLeaks]
 	onsets cache[int64]
-	turns  turns
+	// leaksOfAll has the search of the whole cluster, which other scopes must not displace from the cache.
+	leaks, leaksOfAll cache[foundLeaks]
+	turns             turns
+}
+
+// fetched holds the data for which a run may wait. It is small, or shared with other runs.
+type fetched struct {
+	// nodes and pods are nil if the caller may not see them.
+	nodes, pods *newestSamples
+	kills       foundKills
+	// search is nil if it has timed out.
+	search   *searchResult
+	leaks    foundLeaks
+	requests problems.RequestFindings
+}
+
+func (f *fetched) close() {
+	f.nodes.close()
+	f.pods.close()
 }
 
 // A run is one query.
@@ -79,6 +97,7 @@ type run struct {
 	// pods and nodes are the caller's grants. The latter is empty in a query for a namespace.
 	pods, nodes query.Grant
 
+	fetched   fetched
 	facts     problems.Facts
 	covered   coverage.Coverage
 	unchecked []problems.Unchecked
@@ -112,32 +131,77 @@ func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.L
 	return list, r.covered, err
 }
 
-// find reads all facts but the alerts, and runs the checks.
+// find reads all facts but the alerts, and runs the checks. It holds no turn while it waits for agents.
 func (r *run) find(ctx context.Context) (problems.List, error) {
+	defer r.fetched.close()
+	for _, fetch := range []func(context.Context) error{r.fetchNewest, r.awaitKills, r.awaitSearch} {
+		if err := fetch(ctx); err != nil {
+			return problems.List{}, err
+		}
+	}
+	readFacts := sync.OnceValue(func() error { return r.readFacts(ctx) })
+	if err := r.awaitLeaks(ctx, readFacts); err != nil {
+		return problems.List{}, err
+	}
+	r.awaitRequests(ctx)
+	list, err := r.check(ctx, readFacts)
+	if err != nil {
+		return problems.List{}, err
+	}
+	r.addOnsets(ctx, list.Problems)
+	return list, nil
+}
+
+// readFacts reads the states, and the fetched data except for leaks and requests. It does not wait for agents.
+func (r *run) readFacts(ctx context.Context) error {
+	if err := r.readStates(ctx); err != nil {
+		return err
+	}
+	if err := r.readWorkloads(ctx); err != nil {
+		return err
+	}
+	r.readNodes()
+	r.readPods()
+	r.readAgents()
+	return r.readClaims(ctx)
+}
+
+// check runs the checks, within a turn if they concern all pods. It keeps only the facts about the listed pods.
+func (r *run) check(ctx context.Context, readFacts func() error) (problems.List, error) {
 	if r.selectsAll() {
-		leave, err := r.turns.enter(ctx, r.deadline)
+		// The wait has its own limit, because a slow node may have taken the time of all requests.
+		leave, err := r.turns.enter(ctx, time.Now().Add(r.request.Timeout))
 		if err != nil {
 			return problems.List{}, err
 		}
 		defer leave()
 	}
-	steps := []func(context.Context) error{
-		r.readStates, r.readWorkloads, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks, r.readRequests,
+	if err := readFacts(); err != nil {
+		return problems.List{}, err
 	}
-	for _, read := range steps {
-		if err := read(ctx); err != nil {
-			return problems.List{}, err
-		}
-	}
+	r.readLeaks()
+	r.readRequests()
 	r.readShortages()
 	if r.alertsUnchecked {
 		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
 	}
 	list := problems.Find(&r.facts, r.request.Limit)
-	r.addOnsets(ctx, list.Problems)
 	list.Unchecked = r.unchecked
 	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && r.covered.AllWatched()
+	r.facts = problems.Facts{Now: r.facts.Now, Pods: r.listedPods(list.Problems)}
 	return list, nil
+}
+
+// listedPods returns the current pods that some problems name.
+func (r *run) listedPods(listed []problems.Problem) map[problems.Name]*state.Object {
+	pods := map[problems.Name]*state.Object{}
+	for i := range listed {
+		name := problems.Name{Namespace: listed[i].Namespace, Name: listed[i].Name}
+		if o := r.facts.Pods[name]; o != nil {
+			pods[name] = o
+		}
+	}
+	return pods
 }
 
 // selectsAll reports whether the request is for all namespaces, and the caller may see them.

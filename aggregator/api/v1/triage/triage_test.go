@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -238,6 +239,65 @@ func TestConcurrentChecksAreLimited(t *testing.T) {
 		all, one := report(t.Context(), s, ""), report(t.Context(), s, "shop")
 		if !strings.Contains(all, "too many requests") || !strings.Contains(one, "oom_kill") {
 			t.Errorf("got %q for the cluster, and %q for a namespace", all, one)
+		}
+	})
+}
+
+// slowAgents makes each step that queries agents take a second.
+type slowAgents struct {
+	Fleet
+	// turns is checked during each step.
+	turns *turns
+	steps int
+	held  bool
+}
+
+func (a *slowAgents) wait() {
+	time.Sleep(time.Second)
+	a.steps++
+	a.held = a.held || len(a.turns.taken) > 0
+}
+
+func (a *slowAgents) Select(ctx context.Context, q query.Request) (*query.Result, error) {
+	a.wait()
+	return a.Fleet.Select(ctx, q)
+}
+
+func (a *slowAgents) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	a.wait()
+	return a.Fleet.States(ctx, q, timeout, add)
+}
+
+func (a *slowAgents) Leaks(context.Context, string, func(problems.Name, string) float64, func(string) bool, time.Duration) ([]growth.Container, string, error) {
+	a.wait()
+	return nil, "", nil
+}
+
+func (a *slowAgents) Findings(context.Context) problems.RequestFindings {
+	a.wait()
+	return problems.RequestFindings{}
+}
+
+func (a *slowAgents) Onset(context.Context, *problems.Problem, int64, time.Duration) (int64, error) {
+	a.wait()
+	return 0, nil
+}
+
+func TestWaitingRequestHoldsNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 2)
+		agents := &slowAgents{Fleet: s.Fleet, turns: &s.turns}
+		s.Fleet = agents
+		s.Leaks = agents
+		s.Requests = agents
+		s.Onsets = agents
+		s.Search.Batch = func(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+			agents.wait()
+			return c.Batch(ctx, queries)
+		}
+		_, _, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: time.Minute})
+		if err != nil || agents.steps != 7 || agents.held {
+			t.Errorf("got %v after %d steps; a turn was held: %t", err, agents.steps, agents.held)
 		}
 	})
 }

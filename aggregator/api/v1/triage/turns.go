@@ -8,7 +8,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// maxTurns limits the requests that hold the facts of all pods at a time. Those take about 30 MB for 150,000 pods.
+// maxTurns limits the requests that hold the facts of all pods at a time, besides the request that searches for leaks.
+// The facts take about 30 MB for 150,000 pods.
 const maxTurns = 4
 
 // turns admits such requests. The zero value is ready to use.

@@ -22,6 +22,9 @@ const (
 	pressureSeconds = 240
 	// logSeconds is how long the cache has the logs of nodes. A query for the events of an hour begins a little earlier.
 	logSeconds = 3600 + 120
+	// refillEvery limits how often losses of samples empty the cache. A fill reads an hour of all pods, and without copies, each node
+	// that leaves is such a loss. Until the next fill, the rankings of namespaces go to all nodes.
+	refillEvery = 15 * time.Minute
 )
 
 // ErrCacheConflict means that the cached sums of a ranking cannot be combined with the records of the other nodes. The caller
@@ -46,9 +49,11 @@ type Cache struct {
 	sampled func(context.Context) *snapshot.View
 	logs    *changelog.Cache
 
-	// adding guards added, which is the last view that was added. It is locked before mu.
+	// adding guards added, which is the last view that was added, and refilled. It is locked before mu.
 	adding sync.Mutex
 	added  weak.Pointer[snapshot.View]
+	// refilled is when a loss has last emptied the cache.
+	refilled time.Time
 
 	mu    sync.RWMutex
 	usage *top.Cache
@@ -92,6 +97,19 @@ func (c *Cache) reset() {
 	c.added = weak.Pointer[snapshot.View]{}
 	c.usage = top.NewCache(c.interval())
 	c.nodes = map[string]*cachedNode{}
+}
+
+// refill drops all samples, unless it has done so within refillEvery.
+func (c *Cache) refill() {
+	c.adding.Lock()
+	isDue := time.Since(c.refilled) >= refillEvery
+	if isDue {
+		c.refilled = time.Now()
+	}
+	c.adding.Unlock()
+	if isDue {
+		c.reset()
+	}
 }
 
 // isUseful reports whether agents keep their samples for as long as the cache does. Otherwise, it would always have too many.

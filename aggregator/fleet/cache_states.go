@@ -153,7 +153,7 @@ func (r *statesRun) readOverlapping(ctx context.Context, remote []statesPeriod, 
 		return nil
 	}
 	if overlap.Overcounts() && !slices.ContainsFunc(r.covered.Missing, mayDependOnCaller) {
-		r.fleet.Cache.reset()
+		r.fleet.Cache.refill()
 	}
 	return ErrCacheConflict
 }

@@ -162,11 +162,11 @@ func (c *churn) wantFirstView(problems string, troubled ...string) {
 }
 
 // withFirstView runs a test at second 71 of a fleet with alerts. Each of its four nodes has a pod with a limit and a volume.
-func withFirstView(t *testing.T, test func(c *churn)) {
+func withFirstView(t *testing.T, test func(c *churn), flags ...string) {
 	names := []string{"node-1", "node-2", "node-3", "node-4"}
 	withChurn(t, 0, 1, test, func(c *churn) {
 		c.apis = c.apis[:1] // one aggregator
-		c.flags = append(c.flags, "--alerts")
+		c.flags = slices.Concat(c.flags, []string{"--alerts"}, flags)
 		for _, name := range names {
 			n := c.join(name)
 			claim := metav1.ObjectMeta{Namespace: "shop", Name: "data-" + name, Annotations: map[string]string{"volume": "no inode limit"}}
@@ -217,6 +217,33 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 		c.advance(800)
 		c.wantFirstView("…crash_loop…throttled…")
 	})
+}
+
+func TestLossesRarelyRefillTheCache(t *testing.T) {
+	t.Parallel()
+	withFirstView(t, func(c *churn) {
+		// The cache takes the samples of a young node out of its sums.
+		c.named = len(c.nodes)
+		young := c.grow(1)
+		c.advance(130)
+		c.destroy(young...)
+		c.advance(240)
+		c.wantFirstView("…")
+
+		c.destroy("node-4")
+		c.advance(330)
+		c.compareCached() // It empties the cache.
+		c.advance(390)
+		c.wantFirstView("…")
+
+		c.destroy("node-3")
+		c.advance(480)
+		c.compareCached()
+		c.advance(540)
+		if queried, _ := c.openFirstView(c.t.Context); !slices.Contains(queried, "node-1") {
+			t.Error("the second loss has emptied the cache too")
+		}
+	}, "--copies=0")
 }
 
 // The search for inodes reads a day, in which nodes have come and gone.

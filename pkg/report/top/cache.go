@@ -16,19 +16,22 @@ import (
 const (
 	// CacheSeconds is the length of a [Cache]: an hour whose start is rounded down to a step of up to five minutes.
 	CacheSeconds = 3600 + 300
-	// maxCachedPods limits the pods of a cache, which take about 200 bytes each. maxCachedPodsPerNode limits one node.
+	// maxCachedPods limits the pods of a cache, which take about 300 bytes each. maxCachedPodsPerNode limits one node.
 	maxCachedPods, maxCachedPodsPerNode = 500_000, 4096
 	// maxCachedNamespaces limits the namespaces of a cache, which take 4 kB each.
 	maxCachedNamespaces = 10_000
 	// trimSeconds is the interval at which a cache removes the pods that have expired.
 	trimSeconds = 300
+	// tailSlots is the number of a node's last slots that can be taken out of the sums. A node that fails or leaves early may have no
+	// copy of them: holders need about 45 s to begin one.
+	tailSlots = 6
 )
 
 var errCacheFull = errors.New("the cache of rankings is full")
 
 // A Cache holds what the rankings of nodes and namespaces need of the last [CacheSeconds]. It has the values of each
-// node and the sums of each namespace. Of a pod, it has only the sampled time and the last values, so a node cannot be
-// taken out of the sums again.
+// node and the sums of each namespace. Of a pod, it has only the sampled time and the last values, so only the tail of
+// a node can be taken out of the sums again.
 //
 // Add and Advance must not run concurrently with any method.
 type Cache struct {
@@ -65,6 +68,8 @@ type cachedPod struct {
 	namespace *cachedNamespace
 	name      string
 	cachedSeries
+	// tail has the values of the sampled slots in [Cache.tailOf]; see [Cache.tailIndex].
+	tail [tailSlots][2]uint64
 }
 
 // A cachedSeries describes the samples of a node or a pod.
@@ -105,6 +110,14 @@ func (c *Cache) Window() period.Period { return c.window }
 func (c *Cache) slots() int64 { return CacheSeconds/c.interval + 2 }
 
 func (c *Cache) index(slot int64) int64 { return slot / c.interval % c.slots() }
+
+func (c *Cache) tailIndex(slot int64) int64 { return slot / c.interval % tailSlots }
+
+// tailOf returns the last tailSlots slots of a node, which end with its newest sample.
+func (c *Cache) tailOf(n *cachedNode) period.Period {
+	end := n.sampled.Bounds().To
+	return period.Period{From: end - tailSlots*c.interval, To: end}
+}
 
 // Advance moves the window, so that it ends with a slot. It ignores a slot that is not later than the window.
 func (c *Cache) Advance(slot int64) {
@@ -280,6 +293,9 @@ func (c *Cache) commit(n *cachedNode, s stagedSeries) {
 			sums := &pod.namespace.sums[c.index(p.slot)]
 			sums[cpu] += p.values[cpu]
 			sums[memory] += p.values[memory]
+			if p.slot >= c.tailOf(n).From {
+				pod.tail[c.tailIndex(p.slot)] = p.values
+			}
 		}
 	}
 	for _, p := range points {

@@ -26,6 +26,8 @@ type CacheRun struct {
 	// node is reused for each node. The groups of namespaces are shared.
 	node  node
 	added map[string]bool
+	// reduced has the sums of the namespaces from which the tails of other nodes were taken out.
+	reduced map[string]slotRing
 }
 
 // Run begins to run a cacheable operation. It returns nil unless the cache has its period and ends with it.
@@ -35,7 +37,7 @@ func (c *Cache) Run(o *Operation, f *state.Filter, yield func(node string, recor
 		return nil
 	}
 	return &CacheRun{
-		cache: c, filter: f, yield: yield, slots: slots, added: map[string]bool{},
+		cache: c, filter: f, yield: yield, slots: slots, added: map[string]bool{}, reduced: map[string]slotRing{},
 		node: node{Operation: o, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*group{}},
 	}
 }
@@ -168,35 +170,65 @@ func (r *CacheRun) End() (*Overlap, error) {
 	return overlap, r.yieldAll("", append(all, &sum))
 }
 
-// addOthers adds the sampled time of the other nodes' pods to the groups, and returns that time by node and metric.
+// addOthers adds the sampled time of the other nodes' pods to the groups, and returns that time by node and metric. It takes
+// the tails of those nodes out of the sums, because their records may lack them.
 func (r *CacheRun) addOthers() map[string][2]period.Set {
 	counted := map[string][2]period.Set{}
 	for name, cached := range r.cache.nodes {
 		if r.added[name] {
 			continue
 		}
+		tail := r.cache.tailOf(cached)
 		for i := range cached.pods {
-			sampled, isSelected := r.sampled(&cached.pods[i])
+			pod := &cached.pods[i]
+			sampled, isSelected := r.sampled(pod)
 			if !isSelected {
 				continue
 			}
-			g := r.node.group(key{name: cached.pods[i].namespace.name})
-			ofNode := counted[name]
 			for m := range sampled {
-				g.tracks[m].sampled = g.tracks[m].sampled.Union(sampled[m])
-				ofNode[m] = ofNode[m].Union(sampled[m])
+				r.takeOut(pod, m, sampled[m].Within(tail))
+				rest := sampled[m].Subtract(period.Set{tail})
+				if len(rest) == 0 {
+					continue
+				}
+				t := &r.node.group(key{name: pod.namespace.name}).tracks[m]
+				t.sampled = t.sampled.Union(rest)
+				ofNode := counted[name]
+				ofNode[m] = ofNode[m].Union(rest)
+				counted[name] = ofNode
 			}
-			counted[name] = ofNode
 		}
 	}
 	return counted
+}
+
+// takeOut subtracts a metric of a pod from the sums of this run, in some slots of its node's tail.
+func (r *CacheRun) takeOut(pod *cachedPod, metric int, slots period.Set) {
+	namespace := pod.namespace
+	for _, p := range slots {
+		if r.reduced[namespace.name] == nil {
+			r.reduced[namespace.name] = slices.Clone(namespace.sums)
+		}
+		sums := r.reduced[namespace.name]
+		for slot := p.From; slot < p.To; slot += r.cache.interval {
+			sums[r.cache.index(slot)][metric] -= pod.tail[r.cache.tailIndex(slot)][metric]
+		}
+	}
+}
+
+// sumsOf returns the sums of a namespace that has samples.
+func (r *CacheRun) sumsOf(namespace string) slotRing {
+	if sums, ok := r.reduced[namespace]; ok {
+		return sums
+	}
+	return r.cache.namespaces[namespace].sums
 }
 
 // finish adds the sums of its namespace to a group.
 func (r *CacheRun) finish(g *group) {
 	for m := range g.tracks {
 		for _, sampled := range g.tracks[m].sampled {
-			g.sums[m].add(r.stretch(r.cache.namespaces[g.name].sums, m, sampled))
+			g.sums[m].add(r.stretch(r.sumsOf(g.name), m, sampled))
 		}
 		g.tracks[m].total = g.sums[m].overall.total
 	}

@@ -159,6 +159,10 @@ func TestCacheEqualsTheNodes(t *testing.T) {
 		for _, node := range cached {
 			add(node, func(int64) bool { return true })
 		}
+		if n := c.nodes["c"]; n != nil { // The node has lost a part of its tail.
+			lostFrom := c.tailOf(n).From + interval*random.Int64N(tailSlots+1)
+			nodes["c"] = slices.DeleteFunc(nodes["c"], func(s scrape) bool { return s.slot >= lostFrom })
+		}
 		for _, of := range []Level{Nodes, Namespaces} {
 			from := end - 3600 + random.Int64N(60)
 			r := Request{Period: period.Period{From: from, To: end + 10}, End: end, Resolution: interval, Of: of, Sort: Memory, By: Change, Step: 60, P95OfSlots: seed%2 == 0}
@@ -203,10 +207,17 @@ func TestCacheReportsWhatItCannotServe(t *testing.T) {
 			t.Errorf("%s: got the error %v and the slots %v", name, err, c.Sampled("a", slot))
 		}
 	}
-	if err := c.Add("lost", slot, usual.own, usual.pods); err != nil {
-		t.Fatal(err)
+	const end = t0 + tailSlots*15
+	for at := int64(t0); at <= end; at += 15 {
+		c.Advance(at)
+		s := steadyScrape(t, at, 15, 1, first)
+		if err := c.Add("lost", period.Period{From: at, To: at + 15}, s.own, s.pods); err != nil {
+			t.Fatal(err)
+		}
 	}
 	r := request(Namespaces, 15, 0)
+	r.To = end + 1
+	r.End = end
 	if _, overlap := rankWith(t, r, c, []string{"a"}, map[string][]scrape{"lost": nil}); !overlap.Overcounts() {
 		t.Error("the samples of a node that has lost them go unnoticed")
 	}

@@ -141,8 +141,7 @@ func (c *Cache) Update() {
 
 // update replaces the log of a node with l and the recorder's history, or removes it. c.mu must be held.
 func (c *Cache) update(node string, l cachedLog, f *state.Filter) {
-	memory := c.recorder.NodeLog(node, f)
-	memory.Histories = l.relevant(memory.Histories)
+	memory := c.recorder.EventfulLog(node, f, l.has)
 	merged := state.Union(memory, l.Log)
 	l.Log = merged.Select(f)
 	l.bytes = 0
@@ -173,10 +172,8 @@ func (l *cachedLog) continues(watched period.Set, p period.Period) bool {
 	return watched.Contains(period.Of(p))
 }
 
-// relevant removes the histories that are neither eventful nor in the log. It reuses the slice.
-func (l *cachedLog) relevant(all []state.History) []state.History {
-	return slices.DeleteFunc(all, func(h state.History) bool { return !isEventful(&h) && l.Find(h.Ref) == nil })
-}
+// has reports whether the log has the history of an object.
+func (l *cachedLog) has(ref *state.Ref) bool { return l.Find(*ref) != nil }
 
 // shareCurrent lets a history refer to the recorder's current object instead of an equal one. recorded may be nil.
 func shareCurrent(h, recorded *state.History) {
@@ -221,8 +218,8 @@ func hasIncident(o *state.Object) bool {
 }
 
 // Log returns the part of a node's log that a filter selects. It lacks the pods without an incident, but has the current
-// ones if withCurrent is set. The log is valid unless the state is [Uncached].
-func (c *Cache) Log(node string, origin Origin, f *state.Filter, withCurrent bool) (state.Log, CacheState) {
+// pods of the namespaces for which needsPods returns true. needsPods may be nil. The log is valid unless the state is [Uncached].
+func (c *Cache) Log(node string, origin Origin, f *state.Filter, needsPods func(namespace string) bool) (state.Log, CacheState) {
 	elapsed := untilNow(f.Period)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -231,10 +228,9 @@ func (c *Cache) Log(node string, origin Origin, f *state.Filter, withCurrent boo
 	if cacheState == Uncached || f.From < time.Now().Unix()-c.seconds {
 		return state.Log{}, Uncached
 	}
-	log := c.recorder.NodeLog(node, f)
-	if !withCurrent {
-		log.Histories = l.relevant(log.Histories)
-	}
+	log := c.recorder.EventfulLog(node, f, func(ref *state.Ref) bool {
+		return l.has(ref) || (needsPods != nil && needsPods(ref.Namespace))
+	})
 	past := l.Select(f)
 	if isEmpty(&past) {
 		log.Watched = log.Watched.Union(past.Watched)

@@ -43,7 +43,7 @@ func TestCacheOutlastsRecorder(t *testing.T) {
 				tt.then(c)
 				r.trim(r.nodes["a"], time.Now().Unix())
 
-				log, got := c.Log("a", tt.origin, c.Filter(), false)
+				log, got := c.Log("a", tt.origin, c.Filter(), nil)
 				if got != tt.want {
 					t.Fatalf("got the state %d, want %d", got, tt.want)
 				}
@@ -54,4 +54,21 @@ func TestCacheOutlastsRecorder(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCacheHasHealthyPodsOnlyIfNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := watching(Config{}, pod("web", "a", "Running", 1))
+		c := NewCache(r, 3600)
+		time.Sleep(2 * time.Hour)
+		evicted := pod("evicted", "a", "Failed", 2)
+		evicted.Object.Pod.Reason = "Evicted"
+		r.Record(evicted)
+		c.FillFromMemory("a", "")
+		for needed, want := range map[bool]int{false: 1, true: 2} {
+			if log, _ := c.Log("a", "", c.Filter(), func(string) bool { return needed }); len(log.Histories) != want {
+				t.Errorf("needed %t: got %s, want %d pods", needed, show(log), want)
+			}
+		}
+	})
 }

@@ -41,6 +41,8 @@ type entry struct {
 	log    *log
 	change uint64 // the number of its last change; see [delivery]
 	list   uint32 // the last list during or after which the object was seen; see [watch]
+	// uneventful is set for a node's pod that has no incident in memory; see [isEventful].
+	uneventful bool
 	// indexed is set if the entry is in [Recorder.pods]. namesake is then the next pod with its name, or nil.
 	indexed  bool
 	namesake *entry
@@ -132,12 +134,19 @@ func (l *log) read(f *state.Filter, after uint64) (part state.Log) {
 			part.Histories = append(part.Histories, h)
 		}
 	}
-	if slices.Contains(f.Kinds, state.KindEvent) {
-		for i := range l.events {
-			if e := &l.events[i]; e.change > after && e.First < f.To && e.Last >= f.From && f.Matches(e.Object) {
-				part.Events = append(part.Events, e.Event)
-			}
+	part.Events = l.readEvents(f, after)
+	return part
+}
+
+// readEvents returns the events of [log.read].
+func (l *log) readEvents(f *state.Filter, after uint64) (events []state.Event) {
+	if !slices.Contains(f.Kinds, state.KindEvent) {
+		return nil
+	}
+	for i := range l.events {
+		if e := &l.events[i]; e.change > after && e.First < f.To && e.Last >= f.From && f.Matches(e.Object) {
+			events = append(events, e.Event)
 		}
 	}
-	return part
+	return events
 }

@@ -21,6 +21,7 @@ func (r *Recorder) index(e *entry) {
 		e.namesake = r.pods[e.Name]
 		r.pods[e.Name] = e
 	}
+	e.uneventful = !isEventful(&e.History)
 	isHealthy := len(e.Versions) == 1 && e.Versions[0].Object.IsHealthyPod()
 	e.log.setUnhealthy(e, !isHealthy)
 }
@@ -68,6 +69,26 @@ func (r *Recorder) UnhealthyPods(node string, f *state.Filter) (part state.Log) 
 			part.Histories = append(part.Histories, h)
 		}
 	}
+	part.Watched = l.watched(r.nodesWatched(f.Kinds), f.Period)
+	return part
+}
+
+// EventfulLog is like [Recorder.NodeLog], but omits the pods whose history in memory shows neither an event nor a restart. It keeps
+// the pods for which keep returns true. keep may be nil, and must not call the recorder.
+func (r *Recorder) EventfulLog(node string, f *state.Filter, keep func(*state.Ref) bool) (part state.Log) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := cmp.Or(r.nodes[node], &log{floor: r.forgotten})
+	for _, e := range l.candidates(f) {
+		isOmitted := e.uneventful && (keep == nil || !keep(&e.Ref))
+		if isOmitted {
+			continue
+		}
+		if h, ok := e.selected(f); ok {
+			part.Histories = append(part.Histories, h)
+		}
+	}
+	part.Events = l.readEvents(f, 0)
 	part.Watched = l.watched(r.nodesWatched(f.Kinds), f.Period)
 	return part
 }

@@ -53,9 +53,10 @@ func (r *statesRun) isCacheable() bool {
 	return r.query.Events != nil && r.query.To > slot && r.query.From >= now.Unix()-logSeconds
 }
 
-// cachedLog returns the log of an intact node, and whether it equals the agent's for this query.
-func (r *statesRun) cachedLog(from *nodeQuery) (state.Log, bool) {
-	log, cacheState := r.fleet.Cache.logs.Log(from.node, r.known.originOf(from), &r.query.Filter, r.query.Top != nil)
+// cachedLog returns the log of an intact node, and whether it equals the agent's for this query. needsPods is
+// as in [changelog.Cache.Log].
+func (r *statesRun) cachedLog(from *nodeQuery, needsPods func(namespace string) bool) (state.Log, bool) {
+	log, cacheState := r.fleet.Cache.logs.Log(from.node, r.known.originOf(from), &r.query.Filter, needsPods)
 	if cacheState == changelog.Provisional {
 		return log, len(r.unwatched(from, true, log.Watched, false)) == 0
 	}
@@ -68,7 +69,7 @@ func (r *statesRun) eventsFromCache(view *snapshot.View, remote []statesPeriod) 
 		from, ok := r.fleet.Cache.assume(r.known, view, t.NodePeriod)
 		var log state.Log
 		if ok {
-			log, ok = r.cachedLog(&from)
+			log, ok = r.cachedLog(&from, nil)
 		}
 		if !ok {
 			others = append(others, t)
@@ -107,7 +108,7 @@ func (r *statesRun) rankFromCache(view *snapshot.View, remote []statesPeriod) (o
 		case o.Of == top.Nodes: // Such a ranking neither reads the log nor reports its gaps.
 			log.Watched = append(log.Watched, r.elapsed)
 		default:
-			log, ok = r.cachedLog(&from)
+			log, ok = r.cachedLog(&from, run.NeedsPods)
 		}
 		if !ok {
 			others = append(others, t)

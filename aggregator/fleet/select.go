@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"iter"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -172,6 +174,10 @@ func latest(ctx context.Context, p plan, q query.Request) *query.Result {
 	}
 	if q.Pods {
 		result.Parts = view.Pods(q.Namespace, q.Pod, q.Node)
+		selectsAll := q.Namespace == "" && q.Node == ""
+		if q.AnyOrder && selectsAll {
+			result.Parts = podsByNode(view)
+		}
 		result.Known = isKnown(view, &q) // a pod that has ended
 	} else {
 		result.Parts = view.Nodes(q.Node)
@@ -187,6 +193,24 @@ func latest(ctx context.Context, p plan, q query.Request) *query.Result {
 		}
 	}
 	return result
+}
+
+// podsByNode yields the newest samples of all pods in the order in which they are in memory.
+func podsByNode(view *snapshot.View) iter.Seq2[*query.Part, error] {
+	return func(yield func(*query.Part, error) bool) {
+		for _, node := range view.Expected() {
+			on, _ := view.On(node)
+			_, pods := on.Chunks()
+			p := query.Part{Node: node}
+			for _, b := range pods {
+				var err error
+				p.Chunk, err = chunk.ParseLike(b, p.Chunk.Pod)
+				if !yield(&p, err) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // addUnsupported lists the nodes that cannot run the agent in the result of a query to all nodes.

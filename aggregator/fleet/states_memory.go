@@ -16,6 +16,8 @@ type memoryReader struct {
 	recorder    *changelog.Recorder
 	filter      *state.Filter
 	skipHealthy bool
+	// skipUneventful is set for a query of events.
+	skipUneventful bool
 	// hosts has the nodes of the pods that the filter names, if namesPods is set.
 	hosts     map[string]bool
 	namesPods bool
@@ -23,6 +25,7 @@ type memoryReader struct {
 
 func (r *statesRun) newMemoryReader() *memoryReader {
 	m := &memoryReader{recorder: r.recorder, filter: &r.query.Filter, skipHealthy: r.query.IgnoresHealthyPods()}
+	m.skipUneventful = r.query.Events != nil
 	m.hosts, m.namesPods = r.recorder.NodesOfPods(m.filter)
 	return m
 }
@@ -36,6 +39,8 @@ func (m *memoryReader) read(node string) state.Log {
 		return state.Log{Watched: m.recorder.Watched(node, m.filter)}
 	case m.skipHealthy:
 		return m.recorder.UnhealthyPods(node, m.filter)
+	case m.skipUneventful:
+		return m.recorder.EventfulLog(node, m.filter, nil)
 	}
 	return m.recorder.NodeLog(node, m.filter)
 }
@@ -45,7 +50,8 @@ func (m *memoryReader) selects(node string, log *state.Log) bool {
 	if !isEmpty(log) {
 		return true
 	}
-	return m.skipHealthy && !m.rulesOut(node) && m.recorder.HasHistories(node, m.filter)
+	skipsPods := m.skipHealthy || m.skipUneventful
+	return skipsPods && !m.rulesOut(node) && m.recorder.HasHistories(node, m.filter)
 }
 
 // Current passes the selected part of each log in memory to visit, and sends no request. The logs have

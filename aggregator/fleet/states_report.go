@@ -53,6 +53,10 @@ func (r *statesRun) report(t statesPeriod, from *nodeQuery, reply agents.StatesR
 // unwatched returns the time that the log of a node lacks. stored is set if the node has or had an agent, and
 // outdated if that stores no logs.
 func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Absence) {
+	lacking := r.reportable(watched).Subtract(r.explained)
+	if len(lacking) == 0 { // the usual case
+		return nil
+	}
 	sampled := from.replicas.Needed(r.elapsed)
 	const unrecorded = "no aggregator recorded them, or the record is lost"
 	why := unrecorded
@@ -71,7 +75,7 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
 	}
 	needed = needed.Within(period.Period{From: r.start(from.node), To: register.Forever})
-	for _, p := range r.reportable(watched).Intersect(needed).Subtract(r.explained) {
+	for _, p := range lacking.Intersect(needed) {
 		gap := coverage.Absence{Node: from.node, From: p.From, To: p.To, Why: why}
 		if why == unrecorded && r.recorder.Evicted(from.node, p.From) {
 			gap.Why += "; changes that its agent had not stored exceeded an aggregator's fixed limit for one node, or their share of --state-budget"
@@ -83,7 +87,7 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 
 // dropped returns the watched time of a node that memory no longer covers.
 func (r *statesRun) dropped(node string) period.Set {
-	return r.recorder.NodeLog("", &r.query.Filter).Watched.Subtract(r.recorder.NodeLog(node, &r.query.Filter).Watched)
+	return r.recorder.Watched("", &r.query.Filter).Subtract(r.recorder.Watched(node, &r.query.Filter))
 }
 
 // unobserved returns the time in which a Node may have existed, and which memory does not cover.

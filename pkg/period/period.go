@@ -51,8 +51,10 @@ func (s Set) Union(o Set) Set { return join(slices.Concat(s, o)) }
 func (s Set) Intersect(o Set) Set { return s.Subtract(s.Subtract(o)) }
 
 // Within returns the part of s that lies in p.
-func (s Set) Within(p Period) Set {
-	var within Set
+func (s Set) Within(p Period) Set { return s.AppendWithin(nil, p) }
+
+// AppendWithin appends the periods of [Set.Within] to a set that ends before them.
+func (s Set) AppendWithin(within Set, p Period) Set {
 	for _, q := range s {
 		q = Period{max(q.From, p.From), min(q.To, p.To)}
 		if !q.Empty() {

@@ -29,6 +29,8 @@ type Request struct {
 	// ByNode returns separate series for each node that has run a pod. Otherwise a pod that
 	// moved, such as a StatefulSet's, has one series.
 	ByNode bool
+	// AnyOrder allows the newest values of pods in any order, which is faster for a whole cluster. It needs ByNode.
+	AnyOrder bool
 	// Ends requests the [Timeline] of each node, which shows where its pods, containers or volumes
 	// end. It needs ByNode or a single node. The newest scrape has no timeline, because it omits
 	// those that have ended.

@@ -53,9 +53,6 @@ func limitOf(o *state.Object, container, resource string) float64 {
 // failingPods finds the containers that crash or cannot start. A pod without any may be pending for another reason.
 func failingPods(f *Facts) (all []Problem) {
 	for name, o := range f.Pods {
-		if !f.active(o) {
-			continue
-		}
 		before := len(all)
 		for i := range o.Pod.Containers {
 			c := &o.Pod.Containers[i]
@@ -69,6 +66,9 @@ func failingPods(f *Facts) (all []Problem) {
 			if p, ok := pending(f.Now, name, o); ok {
 				all = append(all, p)
 			}
+		}
+		if len(all) > before && !f.active(o) { // Checking this last spares healthy pods the search for their node.
+			all = all[:before]
 		}
 	}
 	return all
@@ -134,6 +134,9 @@ func times(n int) string {
 
 // whyNotStarted returns a clause that explains why a container cannot start, or "" if it does not wait for such a reason.
 func whyNotStarted(o *state.Object, c *state.ContainerStatus) string {
+	if c.Waiting == "" {
+		return ""
+	}
 	image := cmp.Or(specOf(o, c.Name).Image, c.Image)
 	switch {
 	case strings.Contains(c.Waiting, "Image"), c.Waiting == "RegistryUnavailable":

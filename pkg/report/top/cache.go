@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -209,8 +210,10 @@ func (c *Cache) Add(node string, slots period.Period, own, pods [][]byte) error 
 	if !c.hasRoom(n) {
 		return errCacheFull
 	}
+	place := 0
 	for _, s := range c.staged {
-		c.commit(n, s)
+		place, _ = n.seek(place, s)
+		c.commit(n, s, place)
 	}
 	if len(n.sampled) > 0 {
 		c.nodes[node] = n
@@ -252,9 +255,11 @@ func (s *stagedSeries) isOfNode() bool { return s.namespace == "" && s.pod == ""
 
 // hasRoom reports whether the staged series of a node are within the limits.
 func (c *Cache) hasRoom(n *cachedNode) bool {
-	var pods, namespaces int
+	var pods, namespaces, place int
 	for _, s := range c.staged {
-		if _, found := n.find(s); found || s.isOfNode() {
+		var found bool
+		place, found = n.seek(place, s)
+		if found || s.isOfNode() {
 			continue
 		}
 		pods++
@@ -266,17 +271,21 @@ func (c *Cache) hasRoom(n *cachedNode) bool {
 	return hasRoomForPods && len(c.namespaces)+namespaces <= maxCachedNamespaces
 }
 
-func (n *cachedNode) find(s stagedSeries) (int, bool) {
-	return slices.BinarySearchFunc(n.pods, s, func(p cachedPod, s stagedSeries) int {
-		if order := cmp.Compare(p.namespace.name, s.namespace); order != 0 {
-			return order
+// seek returns the place of a series among the pods from some index on, and whether it is there. Staged series are sorted like pods,
+// so that one pass finds all of them.
+func (n *cachedNode) seek(from int, s stagedSeries) (place int, found bool) {
+	for place = from; place < len(n.pods); place++ {
+		p := &n.pods[place]
+		order := cmp.Or(strings.Compare(p.namespace.name, s.namespace), strings.Compare(p.name, s.pod))
+		if order >= 0 {
+			return place, order == 0
 		}
-		return cmp.Compare(p.name, s.pod)
-	})
+	}
+	return place, false
 }
 
-// commit adds a staged series.
-func (c *Cache) commit(n *cachedNode, s stagedSeries) {
+// commit adds a staged series. place is the result of [cachedNode.seek].
+func (c *Cache) commit(n *cachedNode, s stagedSeries, place int) {
 	if n.values == nil {
 		n.values = make(slotRing, c.slots())
 	}
@@ -287,7 +296,7 @@ func (c *Cache) commit(n *cachedNode, s stagedSeries) {
 			n.values[c.index(p.slot)] = p.values
 		}
 	} else {
-		pod := c.pod(n, s)
+		pod := c.pod(n, s, place)
 		series = &pod.cachedSeries
 		for _, p := range points {
 			sums := &pod.namespace.sums[c.index(p.slot)]
@@ -306,8 +315,8 @@ func (c *Cache) commit(n *cachedNode, s stagedSeries) {
 }
 
 // pod returns the pod of a staged series, which it creates if necessary.
-func (c *Cache) pod(n *cachedNode, s stagedSeries) *cachedPod {
-	i, found := n.find(s)
+func (c *Cache) pod(n *cachedNode, s stagedSeries, place int) *cachedPod {
+	i, found := n.seek(place, s)
 	if found {
 		return &n.pods[i]
 	}

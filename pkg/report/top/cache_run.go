@@ -26,6 +26,10 @@ type CacheRun struct {
 	// node is reused for each node. The groups of namespaces are shared.
 	node  node
 	added map[string]bool
+	// existing has the namespaces that are known not to be gone.
+	existing map[string]bool
+	// sampledSlots holds the result of [CacheRun.sampled].
+	sampledSlots [2]period.Set
 	// reduced has the sums of the namespaces from which the tails of other nodes were taken out.
 	reduced map[string]slotRing
 }
@@ -37,10 +41,13 @@ func (c *Cache) Run(o *Operation, f *state.Filter, yield func(node string, recor
 		return nil
 	}
 	return &CacheRun{
-		cache: c, filter: f, yield: yield, slots: slots, added: map[string]bool{}, reduced: map[string]slotRing{},
+		cache: c, filter: f, yield: yield, slots: slots, added: map[string]bool{}, existing: map[string]bool{}, reduced: map[string]slotRing{},
 		node: node{Operation: o, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*group{}},
 	}
 }
+
+// NeedsPods reports whether the next log must have the pods of a namespace that have not restarted. They show only that it is not gone.
+func (r *CacheRun) NeedsPods(namespace string) bool { return !r.existing[namespace] }
 
 // Add runs the operation for a node of which the cache has all samples. It does not read the source's chunks.
 func (r *CacheRun) Add(s *state.Source) error {
@@ -66,6 +73,9 @@ func (r *CacheRun) Add(s *state.Source) error {
 	if err := n.readLog(s); err != nil {
 		return err
 	}
+	for _, p := range n.parts {
+		r.merge(p)
+	}
 	r.addPods(cached)
 	return nil
 }
@@ -85,33 +95,45 @@ func (r *CacheRun) addOwn(cached *cachedNode) error {
 
 // addPods merges the pods of the current node into their groups, without their values.
 func (r *CacheRun) addPods(cached *cachedNode) {
-	n := &r.node
 	for i := range cached.pods {
 		pod := &cached.pods[i]
 		sampled, isSelected := r.sampled(pod)
 		if !isSelected {
 			continue
 		}
-		p := n.part(key{namespace: pod.namespace.name, name: pod.name}, "")
+		p := part{group: r.node.group(key{name: pod.namespace.name})}
 		for m := range p.tracks {
-			p.tracks[m] = track{sampled: sampled[m], last: float64(pod.last[m]), lastSlot: max(0, sampled[m].Bounds().To-r.cache.interval)}
+			t := &p.tracks[m]
+			t.sampled = sampled[m]
+			t.last = float64(pod.last[m])
+			t.lastSlot = max(0, sampled[m].Bounds().To-r.cache.interval)
 		}
-		r.setUnborn(p, &pod.cachedSeries)
-	}
-	for _, p := range n.parts {
-		n.finish(p)
-		p.group.merge(&p.summary, false)
+		r.setUnborn(&p, &pod.cachedSeries)
+		r.node.finish(&p)
+		r.merge(&p)
 	}
 }
 
-// sampled returns the slots of each metric that the operation reads of a pod, and whether there are any.
+// merge merges the log or the samples of a pod into its group.
+func (r *CacheRun) merge(p *part) {
+	g := p.group
+	existed := g.current > 0 || g.exists
+	g.merge(&p.summary, false)
+	if !existed {
+		r.existing[g.name] = g.current > 0 || g.exists
+	}
+}
+
+// sampled returns the slots of each metric that the operation reads of a pod, and whether there are any. The slots are valid
+// until the next call.
 func (r *CacheRun) sampled(pod *cachedPod) (sampled [2]period.Set, isSelected bool) {
 	if !r.filter.Matches(state.Ref{Namespace: pod.namespace.name, Name: pod.name}) {
 		return sampled, false
 	}
 	for m := range sampled {
-		sampled[m] = pod.sampled[m].Within(r.slots)
+		sampled[m] = pod.sampled[m].AppendWithin(r.sampledSlots[m][:0], r.slots)
 	}
+	r.sampledSlots = sampled
 	return sampled, len(sampled[cpu])+len(sampled[memory]) > 0
 }
 
@@ -129,8 +151,13 @@ func (r *CacheRun) setUnborn(p *part, s *cachedSeries) {
 // stretch returns the values of a metric in some slots. They are valid until the next call.
 func (r *CacheRun) stretch(ring slotRing, metric int, slots period.Period) stretch {
 	values := r.node.scratch[:0]
+	i := int(r.cache.index(slots.From))
 	for slot := slots.From; slot < slots.To; slot += r.cache.interval {
-		values = append(values, ring[r.cache.index(slot)][metric])
+		values = append(values, ring[i][metric])
+		i++
+		if i == len(ring) {
+			i = 0
+		}
 	}
 	r.node.scratch = values
 	return stretch{from: slots.From, interval: r.cache.interval, values: values}

@@ -134,7 +134,10 @@ func (t *track) merge(o *track, maxima bool) {
 	if len(t.sampled) == 0 || o.peak > t.peak || o.peak == t.peak && o.peakAt < t.peakAt {
 		t.peak, t.peakAt = o.peak, o.peakAt
 	}
-	t.sampled, t.total = t.sampled.Union(o.sampled), t.total+o.total
+	if !t.sampled.Contains(o.sampled) {
+		t.sampled = t.sampled.Union(o.sampled)
+	}
+	t.total += o.total
 	t.lastSlot = max(t.lastSlot, o.lastSlot)
 	if o.hasLast {
 		t.last, t.hasLast = t.last+o.last, true
@@ -150,8 +153,13 @@ func (t *track) merge(o *track, maxima bool) {
 // wasAbsent reports whether the item did not exist at some time. Its lowest value then counts as 0.
 func (s *summary) wasAbsent() bool { return s.current == 0 || len(s.absent) > 0 }
 
-// sampled returns the slots in which any metric has a sample.
-func (s *summary) sampled() period.Set { return s.tracks[cpu].sampled.Union(s.tracks[memory].sampled) }
+// sampled returns the slots in which any metric has a sample. The caller must not modify them.
+func (s *summary) sampled() period.Set {
+	if slices.Equal(s.tracks[cpu].sampled, s.tracks[memory].sampled) {
+		return s.tracks[cpu].sampled
+	}
+	return s.tracks[cpu].sampled.Union(s.tracks[memory].sampled)
+}
 
 // until returns the end of the last slot with a sample, or 0.
 func (s *summary) until() int64 {

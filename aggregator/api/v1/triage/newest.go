@@ -50,7 +50,7 @@ func (r *run) fetchNewest(ctx context.Context) (err error) {
 
 // newest returns some metrics of the snapshot.
 func (r *run) newest(ctx context.Context, of model.Query, columns ...model.Metric) (*newestSamples, error) {
-	q := query.Request{Query: of, Timeout: time.Until(r.deadline), ByNode: of.Pods}
+	q := query.Request{Query: of, Timeout: time.Until(r.deadline), ByNode: of.Pods, AnyOrder: of.Pods}
 	q.Newest(r.Resolution)
 	q.Metrics = model.MetricsOf(columns...)
 	result, err := r.Fleet.Select(ctx, q)

@@ -361,10 +361,10 @@ func TestThrottling(t *testing.T) {
 		result promql.BatchResult
 		want   string
 	}{
-		"throttled":            {result: throttled("shop", "shop-1"), want: found},
-		"another namespace":    {result: throttled("vault", "vault-1")},
-		"a deleted pod":        {result: throttled("shop", "shop-gone")},
-		"source off":           {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
+		"throttled":         {result: throttled("shop", "shop-1"), want: found},
+		"another namespace": {result: throttled("vault", "vault-1")},
+		"a deleted pod":     {result: throttled("shop", "shop-gone")},
+		"source off":        {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
 		"a gap": {
 			result: resultOf(nil, coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1"}}}),
 			want:   "[throttled]: the metrics of cAdvisor on 1 of 2 nodes could not be read in full",

@@ -87,7 +87,7 @@ func sourceOfScrapes(node string, scrapes []scrape) *state.Source {
 }
 
 // rankWith returns a ranking as JSON. The cache serves the nodes in cached.
-func rankWith(t *testing.T, r Request, c *Cache, cached []string, nodes map[string][]scrape) (_ string, overlap *Overlap) {
+func rankWith(t testing.TB, r Request, c *Cache, cached []string, nodes map[string][]scrape) (_ string, overlap *Overlap) {
 	ranking, err := Rank(r, func(o *Operation, _ []string, add func(string, []byte) error) (err error) {
 		if len(o.Probes) > 0 {
 			return ErrIncomplete
@@ -266,4 +266,28 @@ func BenchmarkCache(b *testing.B) {
 			}
 		}
 	})
+}
+
+// BenchmarkCachedNodes ranks an hour of 5000 nodes, with the step that the page has for them.
+func BenchmarkCachedNodes(b *testing.B) {
+	const end = t0 + 3600
+	var nodes []string
+	for i := range 5000 {
+		nodes = append(nodes, fmt.Sprint("node-", i))
+	}
+	c := NewCache(15)
+	for slot := int64(t0); slot <= end; slot += 15 {
+		c.Advance(slot)
+		s := steadyScrape(b, slot, 15, 0, nil)
+		for _, node := range nodes {
+			if err := c.Add(node, period.Period{From: slot, To: slot + 15}, s.own, nil); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	r := Request{Period: period.Period{From: t0, To: end + 1}, End: end, Resolution: 15, Of: Nodes, Sort: CPU, By: Last, Step: 300}
+	b.ReportAllocs()
+	for b.Loop() {
+		rankWith(b, r, c, nodes, nil)
+	}
 }

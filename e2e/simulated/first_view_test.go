@@ -27,7 +27,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// cachedPaths are the requests of the page's first view that the cache serves. The second ranking of nodes is that of 5000.
+// cachedPaths are the requests of the page's first view that the cache serves. The second ranking of nodes has the step for 5000 nodes.
 var cachedPaths = []string{
 	"/api/v1/top/namespaces?step=30&window=3585&sort=memory&by=peak&limit=1000&p95=means",
 	"/api/v1/top/nodes?window=3600&step=30&limit=0",
@@ -57,8 +57,8 @@ func (a *aggregator) respondWithin(ctx context.Context, path string) *httptest.R
 	return w
 }
 
-// compareCached fails the test if a response from the cache differs from that of the agents. It returns the number of
-// comparisons. It omits those in which a request has waited for an agent, because their periods differ.
+// compareCached fails the test if a response from the cache differs from the agents' response. It returns the number of
+// comparisons. It omits the comparisons in which a request has waited for an agent, because their periods differ.
 func (f *fleet) compareCached() (compared int) {
 	f.t.Helper()
 	duration := regexp.MustCompile(`"elapsed\w*":[^,}]*`)
@@ -162,11 +162,11 @@ func (c *churn) wantFirstView(problems string, troubled ...string) {
 }
 
 // withFirstView runs a test at second 71 of a fleet with alerts. Each of its four nodes has a pod with a limit and a volume.
-func withFirstView(t *testing.T, test func(c *churn)) {
+func withFirstView(t *testing.T, test func(c *churn), flags ...string) {
 	names := []string{"node-1", "node-2", "node-3", "node-4"}
 	withChurn(t, 0, 1, test, func(c *churn) {
 		c.apis = c.apis[:1] // one aggregator
-		c.flags = append(c.flags, "--alerts")
+		c.flags = slices.Concat(c.flags, []string{"--alerts"}, flags)
 		for _, name := range names {
 			n := c.join(name)
 			claim := metav1.ObjectMeta{Namespace: "shop", Name: "data-" + name, Annotations: map[string]string{"volume": "no inode limit"}}
@@ -219,6 +219,33 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 	})
 }
 
+func TestLossesRarelyRefillTheCache(t *testing.T) {
+	t.Parallel()
+	withFirstView(t, func(c *churn) {
+		// The cache takes the samples of a young node out of its sums.
+		c.named = len(c.nodes)
+		young := c.grow(1)
+		c.advance(130)
+		c.destroy(young...)
+		c.advance(240)
+		c.wantFirstView("…")
+
+		c.destroy("node-4")
+		c.advance(330)
+		c.compareCached() // It empties the cache.
+		c.advance(390)
+		c.wantFirstView("…")
+
+		c.destroy("node-3")
+		c.advance(480)
+		c.compareCached()
+		c.advance(540)
+		if queried, _ := c.openFirstView(c.t.Context); !slices.Contains(queried, "node-1") {
+			t.Error("the second loss has emptied the cache too")
+		}
+	}, "--copies=0")
+}
+
 // The search for inodes reads a day, in which nodes have come and gone.
 func TestSearchesRecoverFromLostNodes(t *testing.T) {
 	t.Parallel()
@@ -228,8 +255,16 @@ func TestSearchesRecoverFromLostNodes(t *testing.T) {
 		c.advance(220)
 		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
 
+		// The kubelet returns between the time of a search and its round.
+		c.advance(243)
+		c.nodes["node-3"].failing(nil)
+		c.advance(285)
+		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
+		c.advance(345)
+		c.wantAbsent(path, `"volume_full"`)
+
 		c.destroy("node-3")
-		c.advance(700)
+		c.advance(820)
 		c.wantAbsent(path, `"volume_full"`, `"throttled"`)
 	})
 }

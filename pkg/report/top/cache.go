@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -16,19 +17,22 @@ import (
 const (
 	// CacheSeconds is the length of a [Cache]: an hour whose start is rounded down to a step of up to five minutes.
 	CacheSeconds = 3600 + 300
-	// maxCachedPods limits the pods of a cache, which take about 200 bytes each. maxCachedPodsPerNode limits one node.
+	// maxCachedPods limits the pods of a cache, which take about 300 bytes each. maxCachedPodsPerNode limits one node.
 	maxCachedPods, maxCachedPodsPerNode = 500_000, 4096
 	// maxCachedNamespaces limits the namespaces of a cache, which take 4 kB each.
 	maxCachedNamespaces = 10_000
 	// trimSeconds is the interval at which a cache removes the pods that have expired.
 	trimSeconds = 300
+	// tailSlots is the number of a node's last slots that can be taken out of the sums. A node that fails or leaves early may have no
+	// copy of them: holders need about 45 s to begin one.
+	tailSlots = 6
 )
 
 var errCacheFull = errors.New("the cache of rankings is full")
 
 // A Cache holds what the rankings of nodes and namespaces need of the last [CacheSeconds]. It has the values of each
-// node and the sums of each namespace. Of a pod, it has only the sampled time and the last values, so a node cannot be
-// taken out of the sums again.
+// node and the sums of each namespace. Of a pod, it has only the sampled time and the last values, so only the tail of
+// a node can be taken out of the sums again.
 //
 // Add and Advance must not run concurrently with any method.
 type Cache struct {
@@ -65,6 +69,8 @@ type cachedPod struct {
 	namespace *cachedNamespace
 	name      string
 	cachedSeries
+	// tail has the values of the sampled slots in [Cache.tailOf]; see [Cache.tailIndex].
+	tail [tailSlots][2]uint64
 }
 
 // A cachedSeries describes the samples of a node or a pod.
@@ -105,6 +111,14 @@ func (c *Cache) Window() period.Period { return c.window }
 func (c *Cache) slots() int64 { return CacheSeconds/c.interval + 2 }
 
 func (c *Cache) index(slot int64) int64 { return slot / c.interval % c.slots() }
+
+func (c *Cache) tailIndex(slot int64) int64 { return slot / c.interval % tailSlots }
+
+// tailOf returns the last tailSlots slots of a node, which end with its newest sample.
+func (c *Cache) tailOf(n *cachedNode) period.Period {
+	end := n.sampled.Bounds().To
+	return period.Period{From: end - tailSlots*c.interval, To: end}
+}
 
 // Advance moves the window, so that it ends with a slot. It ignores a slot that is not later than the window.
 func (c *Cache) Advance(slot int64) {
@@ -196,8 +210,10 @@ func (c *Cache) Add(node string, slots period.Period, own, pods [][]byte) error 
 	if !c.hasRoom(n) {
 		return errCacheFull
 	}
+	place := 0
 	for _, s := range c.staged {
-		c.commit(n, s)
+		place, _ = n.seek(place, s)
+		c.commit(n, s, place)
 	}
 	if len(n.sampled) > 0 {
 		c.nodes[node] = n
@@ -239,9 +255,11 @@ func (s *stagedSeries) isOfNode() bool { return s.namespace == "" && s.pod == ""
 
 // hasRoom reports whether the staged series of a node are within the limits.
 func (c *Cache) hasRoom(n *cachedNode) bool {
-	var pods, namespaces int
+	var pods, namespaces, place int
 	for _, s := range c.staged {
-		if _, found := n.find(s); found || s.isOfNode() {
+		var found bool
+		place, found = n.seek(place, s)
+		if found || s.isOfNode() {
 			continue
 		}
 		pods++
@@ -253,17 +271,21 @@ func (c *Cache) hasRoom(n *cachedNode) bool {
 	return hasRoomForPods && len(c.namespaces)+namespaces <= maxCachedNamespaces
 }
 
-func (n *cachedNode) find(s stagedSeries) (int, bool) {
-	return slices.BinarySearchFunc(n.pods, s, func(p cachedPod, s stagedSeries) int {
-		if order := cmp.Compare(p.namespace.name, s.namespace); order != 0 {
-			return order
+// seek returns the place of a series among the pods from some index on, and whether it is there. Staged series are sorted like pods,
+// so that one pass finds all of them.
+func (n *cachedNode) seek(from int, s stagedSeries) (place int, found bool) {
+	for place = from; place < len(n.pods); place++ {
+		p := &n.pods[place]
+		order := cmp.Or(strings.Compare(p.namespace.name, s.namespace), strings.Compare(p.name, s.pod))
+		if order >= 0 {
+			return place, order == 0
 		}
-		return cmp.Compare(p.name, s.pod)
-	})
+	}
+	return place, false
 }
 
-// commit adds a staged series.
-func (c *Cache) commit(n *cachedNode, s stagedSeries) {
+// commit adds a staged series. place is the result of [cachedNode.seek].
+func (c *Cache) commit(n *cachedNode, s stagedSeries, place int) {
 	if n.values == nil {
 		n.values = make(slotRing, c.slots())
 	}
@@ -274,12 +296,15 @@ func (c *Cache) commit(n *cachedNode, s stagedSeries) {
 			n.values[c.index(p.slot)] = p.values
 		}
 	} else {
-		pod := c.pod(n, s)
+		pod := c.pod(n, s, place)
 		series = &pod.cachedSeries
 		for _, p := range points {
 			sums := &pod.namespace.sums[c.index(p.slot)]
 			sums[cpu] += p.values[cpu]
 			sums[memory] += p.values[memory]
+			if p.slot >= c.tailOf(n).From {
+				pod.tail[c.tailIndex(p.slot)] = p.values
+			}
 		}
 	}
 	for _, p := range points {
@@ -290,8 +315,8 @@ func (c *Cache) commit(n *cachedNode, s stagedSeries) {
 }
 
 // pod returns the pod of a staged series, which it creates if necessary.
-func (c *Cache) pod(n *cachedNode, s stagedSeries) *cachedPod {
-	i, found := n.find(s)
+func (c *Cache) pod(n *cachedNode, s stagedSeries, place int) *cachedPod {
+	i, found := n.seek(place, s)
 	if found {
 		return &n.pods[i]
 	}

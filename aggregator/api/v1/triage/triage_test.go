@@ -19,9 +19,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -160,6 +162,35 @@ func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
 	}
 }
 
+func TestInterruptedVolumesAreUnchecked(t *testing.T) {
+	gap := func(p period.Period) coverage.Coverage {
+		return coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1", Outcome: coverage.NoSamples}}, GapPeriods: period.Set{p}}
+	}
+	loss := func(p period.Period) coverage.Coverage {
+		return coverage.Coverage{Lost: []coverage.Absence{{Node: "node-1", From: p.From, To: p.To}}}
+	}
+	const unchecked = "not [volume_full]"
+	for name, tt := range map[string]struct {
+		covered func(period.Period) coverage.Coverage
+		ago     int64 // seconds since its end
+		want    string
+	}{
+		"a gap until now":  {gap, 0, unchecked},
+		"an earlier gap":   {gap, 40, ""},
+		"a loss until now": {loss, 0, unchecked},
+		"an earlier loss":  {loss, 40, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, s := troubled(t, 2)
+			end := time.Now().Unix() - tt.ago
+			covered := tt.covered(period.Period{From: end - 300, To: end})
+			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != tt.want {
+				t.Errorf("%s: got %q, want %q", name, got, tt.want)
+			}
+		})
+	}
+}
+
 // A killCounter counts the queries for kills.
 type killCounter struct {
 	Fleet
@@ -208,6 +239,65 @@ func TestConcurrentChecksAreLimited(t *testing.T) {
 		all, one := report(t.Context(), s, ""), report(t.Context(), s, "shop")
 		if !strings.Contains(all, "too many requests") || !strings.Contains(one, "oom_kill") {
 			t.Errorf("got %q for the cluster, and %q for a namespace", all, one)
+		}
+	})
+}
+
+// slowAgents makes each step that queries agents take a second.
+type slowAgents struct {
+	Fleet
+	// turns is checked during each step.
+	turns *turns
+	steps int
+	held  bool
+}
+
+func (a *slowAgents) wait() {
+	time.Sleep(time.Second)
+	a.steps++
+	a.held = a.held || len(a.turns.taken) > 0
+}
+
+func (a *slowAgents) Select(ctx context.Context, q query.Request) (*query.Result, error) {
+	a.wait()
+	return a.Fleet.Select(ctx, q)
+}
+
+func (a *slowAgents) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	a.wait()
+	return a.Fleet.States(ctx, q, timeout, add)
+}
+
+func (a *slowAgents) Leaks(context.Context, string, func(problems.Name, string) float64, func(string) bool, time.Duration) ([]growth.Container, string, error) {
+	a.wait()
+	return nil, "", nil
+}
+
+func (a *slowAgents) Findings(context.Context) problems.RequestFindings {
+	a.wait()
+	return problems.RequestFindings{}
+}
+
+func (a *slowAgents) Onset(context.Context, *problems.Problem, int64, time.Duration) (int64, error) {
+	a.wait()
+	return 0, nil
+}
+
+func TestWaitingRequestHoldsNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 2)
+		agents := &slowAgents{Fleet: s.Fleet, turns: &s.turns}
+		s.Fleet = agents
+		s.Leaks = agents
+		s.Requests = agents
+		s.Onsets = agents
+		s.Search.Batch = func(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+			agents.wait()
+			return c.Batch(ctx, queries)
+		}
+		_, _, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: time.Minute})
+		if err != nil || agents.steps != 7 || agents.held {
+			t.Errorf("got %v after %d steps; a turn was held: %t", err, agents.steps, agents.held)
 		}
 	})
 }
@@ -271,10 +361,14 @@ func TestThrottling(t *testing.T) {
 		result promql.BatchResult
 		want   string
 	}{
-		"throttled":            {result: throttled("shop", "shop-1"), want: found},
-		"another namespace":    {result: throttled("vault", "vault-1")},
-		"a deleted pod":        {result: throttled("shop", "shop-gone")},
-		"source off":           {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
+		"throttled":         {result: throttled("shop", "shop-1"), want: found},
+		"another namespace": {result: throttled("vault", "vault-1")},
+		"a deleted pod":     {result: throttled("shop", "shop-gone")},
+		"source off":        {result: off("node-1"), want: "[throttled]: the metrics of cAdvisor are missing for 1 of 2 nodes: it is off"},
+		"a gap": {
+			result: resultOf(nil, coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1"}}}),
+			want:   "[throttled]: the metrics of cAdvisor on 1 of 2 nodes could not be read in full",
+		},
 		"source off elsewhere": {result: off("node-without-shop")},
 	} {
 		t.Run(name, func(t *testing.T) {

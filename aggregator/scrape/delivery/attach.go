@@ -11,12 +11,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// attachWithin is how long a regular confirmation waits for a request for the newest values. It is then sent alone.
-const attachWithin = 5 * time.Second
+const (
+	// attachWithin is how long a regular confirmation waits for a request for the newest values. It is then sent alone.
+	attachWithin = 5 * time.Second
+	// prepareBefore is how long before that request the confirmation is prepared, so that the request never waits for the discovery.
+	prepareBefore = 3 * time.Second
+)
 
-// An attachment is a confirmation that has gone with a request for the newest values.
+// An attachment is a confirmation that goes with a request for the newest values.
 type attachment struct {
-	draft *draft
+	draft *draft // without its list
 	confirmation
 	reply   *targets.Reply
 	arrived time.Time
@@ -43,16 +47,63 @@ func (s *Sender) untilAttachment() time.Duration {
 	return untilOffset(offset)
 }
 
-// AttachConfirmation implements agents.ConfirmFunc. It sends no request, and leaves the reply to [Sender.Run].
+// prepareAt returns when the agent's next attachment must be prepared. ok is false if it needs none. The caller holds the sender's mutex.
+func (a *agent) prepareAt() (_ time.Time, ok bool) {
+	awaitsAttachment := a.err == nil && !a.attachFrom.IsZero()
+	return a.attachFrom.Add(-prepareBefore), awaitsAttachment && a.isReady() && a.prepared == nil
+}
+
+// prepareAttachments prepares the attachments that are due. Only [Sender.Run] calls it, so their agents do not become busy meanwhile.
+func (s *Sender) prepareAttachments() {
+	for _, a := range s.unpreparedAgents() {
+		prepared := s.attachmentFor(a)
+		s.mu.Lock()
+		a.prepared = prepared
+		if prepared == nil {
+			a.attachFrom = time.Time{}
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (s *Sender) unpreparedAgents() (due []*agent) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for _, a := range s.agents {
+		if at, ok := a.prepareAt(); ok && !now.Before(at) {
+			due = append(due, a)
+		}
+	}
+	return due
+}
+
+// attachmentFor returns the confirmation of an agent, or nil if it needs a list.
+func (s *Sender) attachmentFor(a *agent) *attachment {
+	d := s.draftFor(a)
+	if d.update.Hash != a.hash {
+		return nil
+	}
+	needsToken := anyNeedsToken(d.update.List)
+	d.update.List = nil
+	return &attachment{draft: d, confirmation: confirmation{update: d.update, needsToken: needsToken}}
+}
+
+// AttachConfirmation implements agents.ConfirmFunc. It neither sends a request nor reads the discovery, and leaves the reply
+// to [Sender.Run].
 func (s *Sender) AttachConfirmation(node string) (_ *peer.Confirmation, done func(*targets.Reply)) {
-	a := s.claimForAttachment(node)
+	a, attached := s.claimForAttachment(node)
 	if a == nil {
 		return nil, nil
 	}
-	attached := s.attachmentFor(a)
-	if attached == nil {
-		s.endAttachment(a, nil)
-		return nil, nil
+	attached.sent = time.Now()
+	attached.update.Age = attached.sent.Sub(attached.draft.began)
+	if attached.needsToken && s.cfg.Token != nil {
+		attached.update.Token = s.recentToken()
+		if attached.update.Token.Value == "" {
+			s.endAttachment(a, nil)
+			return nil, nil
+		}
 	}
 	return &peer.Confirmation{Update: attached.update, Known: a.catalogs.hash}, func(reply *targets.Reply) {
 		if reply == nil || reply.NeedsList {
@@ -65,40 +116,21 @@ func (s *Sender) AttachConfirmation(node string) (_ *peer.Confirmation, done fun
 	}
 }
 
-// claimForAttachment marks a node's agent as busy and returns it, if its regular confirmation may be sent. Otherwise it returns nil.
-func (s *Sender) claimForAttachment(node string) *agent {
+// claimForAttachment marks a node's agent as busy and returns it, if its prepared confirmation may be sent. Otherwise it returns nil.
+func (s *Sender) claimForAttachment(node string) (*agent, *attachment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.agents[node]
-	if a == nil || !a.isReady() || a.err != nil {
-		return nil
+	if a == nil || a.busy || a.prepared == nil {
+		return nil, nil
 	}
-	if a.attachFrom.IsZero() || time.Now().Before(a.attachFrom) {
-		return nil
+	if waited := time.Since(a.attachFrom); waited < 0 || waited > attachWithin {
+		return nil, nil
 	}
+	prepared := a.prepared
+	a.prepared = nil
 	a.busy = true
-	return a
-}
-
-// attachmentFor returns the confirmation of a busy agent, or nil if it needs a list or a new token.
-func (s *Sender) attachmentFor(a *agent) *attachment {
-	if s.cfg.Discovery.Err() != nil {
-		return nil
-	}
-	d := s.draftFor(a)
-	if d.update.Hash != a.hash {
-		return nil
-	}
-	c := confirmation{sent: time.Now(), needsToken: anyNeedsToken(d.update.List)}
-	d.update.List = nil
-	c.update = d.update
-	if c.needsToken && s.cfg.Token != nil {
-		c.update.Token = s.recentToken()
-		if c.update.Token.Value == "" {
-			return nil
-		}
-	}
-	return &attachment{draft: d, confirmation: c}
+	return a, prepared
 }
 
 // recentToken returns the token of the last minute's updates, or none. A request for a new token could delay the newest values.

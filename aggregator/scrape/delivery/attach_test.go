@@ -2,12 +2,24 @@ package delivery
 
 import (
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
+
+// attachWhileDiscoveryIsLocked calls AttachConfirmation from within a report, which holds the discovery's mutex.
+func (f *fixture) attachWhileDiscoveryIsLocked(node string) (c *peer.Confirmation, done func(*targets.Reply)) {
+	var once sync.Once
+	f.cfg.Discovery.Report(func(string) bool {
+		once.Do(func() { c, done = f.AttachConfirmation(node) })
+		return true
+	})
+	return c, done
+}
 
 func TestConfirmationGoesWithTheNewestValues(t *testing.T) {
 	withSender(t, func(f *fixture) {
@@ -37,9 +49,12 @@ func TestConfirmationGoesWithTheNewestValues(t *testing.T) {
 			if old, _ := f.AttachConfirmation("node-2"); old != nil {
 				t.Fatalf("%s: an earlier agent gets an attachment", step.name)
 			}
-			c, done := f.AttachConfirmation("node-1")
+			c, done := f.attachWhileDiscoveryIsLocked("node-1")
 			if c == nil || c.List != nil || c.Hash != f.agent("node-1").update.Hash {
 				t.Fatalf("%s: got %+v", step.name, c)
+			}
+			if c.Age != prepareBefore {
+				t.Errorf("%s: its age is %v", step.name, c.Age)
 			}
 			if lifetime := c.Token.Lifetime; lifetime >= time.Hour || lifetime < time.Hour-targets.ConfirmEvery {
 				t.Errorf("%s: the token lasts for %v", step.name, lifetime)

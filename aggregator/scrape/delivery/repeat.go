@@ -60,7 +60,7 @@ func (s *Sender) repeat(ctx context.Context, a *agent) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	u := a.last.update
-	u.Age = time.Since(a.last.sent)
+	u.Age += time.Since(a.last.sent)
 	if a.last.needsToken {
 		u.Token = s.token(ctx)
 	}

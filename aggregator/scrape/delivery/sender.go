@@ -68,6 +68,7 @@ type Sender struct {
 	// lastToken is nil until an update has needed a token.
 	lastToken atomic.Pointer[datedToken]
 
+	// mu is never held during a call of the discovery, because the requests for the newest values wait for it.
 	mu     sync.Mutex
 	agents map[string]*agent // by node
 }
@@ -85,6 +86,8 @@ type agent struct {
 	err  error // of the last update
 	// attachFrom is when its regular confirmation may go with a request for the newest values, or zero.
 	attachFrom time.Time
+	// prepared is that confirmation until it is sent, or nil. [Sender.Run] sets it while the agent is not busy.
+	prepared *attachment
 	// attached is such a confirmation whose reply awaits [Sender.Run], and accepting one that it has taken. Both may be nil.
 	attached, accepting *attachment
 	catalogs            knownCatalogs
@@ -103,6 +106,7 @@ type agent struct {
 
 // New returns a sender, which sends nothing until [Sender.Run].
 func New(cfg Config, log *slog.Logger) *Sender {
+	cfg.Members = (&memberCache{fetch: cfg.Members}).get
 	return &Sender{
 		cfg: cfg, log: log, catalog: newCatalog(), agents: map[string]*agent{}, reporting: make(chan struct{}, maxReports),
 		blocked: obs.NewTransitionLog(log, "delivery of targets"), tokens: obs.NewTransitionLog(log, "token for targets"),
@@ -211,12 +215,13 @@ func (s *Sender) Run(ctx context.Context) {
 			continue
 		}
 		s.catalog.expire()
+		s.prepareAttachments()
 		start(s.dueAgents(), s.update)
 		next = s.nextDue()
 	}
 }
 
-// nextDue returns when the next update is due if nothing changes.
+// nextDue returns when the next update or attachment is due if nothing changes.
 func (s *Sender) nextDue() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,6 +230,9 @@ func (s *Sender) nextDue() time.Time {
 		if a.isReady() && a.due.Before(next) {
 			next = a.due
 		}
+		if at, ok := a.prepareAt(); ok && at.Before(next) {
+			next = at
+		}
 	}
 	return next
 }
@@ -232,30 +240,69 @@ func (s *Sender) nextDue() time.Time {
 // isReady reports whether the agent can get an update now.
 func (a *agent) isReady() bool { return !a.busy && a.Capabilities.Has(roster.CanServeScraped) }
 
+// An idleAgent is an agent that can get an update, with a copy of the fields that decide whether it needs one.
+type idleAgent struct {
+	agent          *agent
+	revision       discovery.Revision
+	due, contacted time.Time
+	hasFailed      bool
+}
+
 // dueAgents follows the roster, and returns the agents that may need an update. It marks them as busy.
 func (s *Sender) dueAgents() (due []*agent) {
-	members, _ := s.cfg.Members()
+	for _, idle := range s.idleAgents() {
+		name := idle.agent.Name
+		hasGlimpse := s.cfg.Discovery.Glimpsed(name, idle.contacted)
+		isRevised := !idle.hasFailed && idle.revision != s.cfg.Discovery.Revision(name)
+		mayNeedUpdate := hasGlimpse || isRevised || !time.Now().Before(idle.due)
+		if mayNeedUpdate && s.claim(idle.agent, hasGlimpse) {
+			due = append(due, idle.agent)
+		}
+	}
+	return due
+}
+
+// claim marks an agent as busy, and reports false if an attachment has done so first. isUrgent makes its update due.
+func (s *Sender) claim(a *agent, isUrgent bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	live := make(map[string]bool, len(members))
+	if a.busy {
+		return false
+	}
+	a.busy = true
+	if isUrgent {
+		a.due = time.Now()
+	}
+	return true
+}
+
+// idleAgents follows the roster, and returns the agents that can get an update.
+func (s *Sender) idleAgents() []idleAgent {
+	members, _ := s.cfg.Members()
+	idle := make([]idleAgent, 0, len(members))
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, m := range members {
-		live[m.Name] = true
 		a := s.agents[m.Name]
 		if a == nil || a.Addr != m.Addr || !a.Start.Equal(m.Start) {
 			a = &agent{Member: m}
 			s.agents[m.Name] = a
 		}
-		if !a.isReady() {
-			continue
-		}
-		if s.cfg.Discovery.Glimpsed(m.Name, a.contacted) {
-			a.due = time.Now()
-		}
-		if !time.Now().Before(a.due) || a.err == nil && a.revision != s.cfg.Discovery.Revision(m.Name) {
-			a.busy = true
-			due = append(due, a)
+		if a.isReady() {
+			idle = append(idle, idleAgent{agent: a, revision: a.revision, due: a.due, contacted: a.contacted, hasFailed: a.err != nil})
 		}
 	}
+	if len(s.agents) > len(members) {
+		s.dropDeparted(members)
+	}
+	return idle
+}
+
+// dropDeparted removes the agents that are not members. The caller holds s.mu.
+func (s *Sender) dropDeparted(members []roster.Member) {
+	live := make(map[string]bool, len(members))
+	for _, m := range members {
+		live[m.Name] = true
+	}
 	maps.DeleteFunc(s.agents, func(node string, _ *agent) bool { return !live[node] })
-	return due
 }

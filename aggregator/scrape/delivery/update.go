@@ -23,7 +23,7 @@ type draft struct {
 	began    time.Time
 }
 
-// draftFor returns the next update of a busy agent.
+// draftFor returns the next update of an agent. No other goroutine may change the agent meanwhile.
 func (s *Sender) draftFor(a *agent) *draft {
 	d := &draft{began: time.Now(), revision: s.cfg.Discovery.Revision(a.Name)}
 	d.update = s.cfg.Discovery.Update(a.Name)
@@ -77,6 +77,7 @@ func (s *Sender) endUpdate(a *agent, d *draft, err error) {
 // schedule sets the time of an agent's next update. The caller holds s.mu.
 func (s *Sender) schedule(a *agent) {
 	now := time.Now()
+	a.prepared = nil
 	if !s.mayAttachTo(a) {
 		a.attachFrom = time.Time{}
 		a.due = now.Add(min(a.wait, untilConfirmation(a.Name)))

@@ -29,3 +29,10 @@ func (s *Sender) Watch() (await func(ctx context.Context, until time.Time) bool)
 		return sleep.UntilTick(ctx, checkEvery)
 	}
 }
+
+// WatchAgents returns a function that reports whether the agents or the result of an update may have changed since the call of WatchAgents.
+func (s *Sender) WatchAgents() (haveChanged func() bool) {
+	updated := s.updated.Changed()
+	_, rosterChanged := s.cfg.Members()
+	return func() bool { return rosterChanged == nil || isClosed(rosterChanged) || isClosed(updated) }
+}

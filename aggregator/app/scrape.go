@@ -86,7 +86,7 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 	h := history.New(history.Config{
 		Discovery: kube.Discovery, Objects: recorder, Log: unscrapedLog{recorder},
 		Agent: checkAgent, Undelivered: sender.Undelivered, Searching: a.members.search.err, Watch: sender.Watch,
-		Sightings: sender.TakeSightings, Restoring: isRestoring,
+		WatchAgents: sender.WatchAgents, Sightings: sender.TakeSightings, Restoring: isRestoring,
 	})
 	a.fleet.Targets = h
 	a.fleet.Jobs = sender.Jobs()

@@ -58,6 +58,8 @@ type Config struct {
 	// Watch returns a function that waits until a time, or until the results of Discovery, Agent or Undelivered may have
 	// changed. That function waits at least until the next second.
 	Watch func() (await func(ctx context.Context, until time.Time) bool)
+	// WatchAgents returns a function that reports whether the results of Agent, Undelivered or Sightings may have changed since.
+	WatchAgents func() (haveChanged func() bool)
 }
 
 // A Target is a target of a node, with a period in which it has existed.
@@ -84,6 +86,9 @@ type History struct {
 	groups Groups
 	// created is when the process began to load its targets.
 	created int64
+	// reviewed is the time of the last review of all nodes. agentsChanged reports whether an agent may have changed since.
+	reviewed      int64
+	agentsChanged func() bool
 
 	mu    sync.RWMutex
 	nodes map[string]*node
@@ -146,12 +151,28 @@ func (h *History) Run(ctx context.Context) {
 // matters only once its agent has left the roster.
 func (h *History) isSteady() bool {
 	for _, n := range h.nodes {
-		lacksAgent := n.name != AnyNode && !n.hasAgent && len(n.current)+len(n.ended) > 0
-		isDoubted := n.hasAgent && n.doubtedSince != 0
-		if lacksAgent || isDoubted || n.down.exists() || n.awaitsRecord() {
+		if !n.isSteady() {
 			return false
 		}
 	}
+	return true
+}
+
+func (n *node) isSteady() bool {
+	lacksAgent := n.name != AnyNode && !n.hasAgent && len(n.current)+len(n.ended) > 0
+	isDoubted := n.hasAgent && n.doubtedSince != 0
+	needsUpdates := lacksAgent || isDoubted || n.down.exists() || n.awaitsRecord()
+	return !needsUpdates
+}
+
+// beginReview reports whether an update must review the steady nodes too. One node that is not steady causes an update in each second.
+func (h *History) beginReview(now int64) bool {
+	isRecent := h.agentsChanged != nil && now/expireEvery == h.reviewed/expireEvery
+	if isRecent && !h.agentsChanged() {
+		return false
+	}
+	h.reviewed = now
+	h.agentsChanged = h.cfg.WatchAgents()
 	return true
 }
 
@@ -177,11 +198,15 @@ func (h *History) update(now int64) {
 		}
 	}
 	unlogged := map[string][]eval.TargetChange{}
+	reviewsAll := h.beginReview(now)
 	for _, n := range h.nodes {
-		h.updateTargets(n, now)
-		h.updateRecords(n, now)
-		h.updateDoubt(n, now)
-		h.updateSightings(n, now)
+		isRevised := h.updateTargets(n, now)
+		isHealthy := n.hasAgent && n.isSteady()
+		if reviewsAll || isRevised || !isHealthy {
+			h.updateRecords(n, now)
+			h.updateDoubt(n, now)
+			h.updateSightings(n, now)
+		}
 		for _, c := range n.turnover.changes {
 			unlogged[n.name] = append(unlogged[n.name], c.TargetChange)
 		}

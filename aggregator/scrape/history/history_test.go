@@ -32,6 +32,9 @@ type cluster struct {
 	sighting  discovery.Sighting
 	sightings targets.Sightings
 	sighted   time.Time
+	// agentsAreSteady is set if no change of an agent is signalled. checks counts the checks of node-1's agent.
+	agentsAreSteady bool
+	checks          int
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
@@ -39,11 +42,19 @@ func withCluster(t *testing.T, test func(*cluster)) {
 	synctest.Test(t, func(*testing.T) {
 		c := &cluster{epoch: time.Now().Unix(), log: map[state.Ref]*state.History{}, ready: state.Condition{Type: "Ready", Status: "True"}}
 		c.history = New(Config{
-			Discovery: c, Objects: c, Log: c, Agent: func(string) error { return c.agent }, Undelivered: func(string) bool { return c.undelivered },
+			Discovery: c, Objects: c, Log: c, Agent: c.checkAgent, Undelivered: func(string) bool { return c.undelivered },
 			Sightings: c.takeSightings, Restoring: func() bool { return false },
+			WatchAgents: func() func() bool { return func() bool { return !c.agentsAreSteady } },
 		})
 		test(c)
 	})
+}
+
+func (c *cluster) checkAgent(node string) error {
+	if node != AnyNode {
+		c.checks++
+	}
+	return c.agent
 }
 
 func (c *cluster) Sighting(string, string) (discovery.Sighting, bool) {
@@ -278,6 +289,17 @@ func TestRemovedTargetsAreRememberedForAWhile(t *testing.T) {
 		c.until(102 + recentFor)
 		if all, _ := c.history.Recent("node-1"); len(all) != 0 {
 			t.Errorf("got %v", all)
+		}
+	})
+}
+
+func TestSteadyNodeIsRarelyReviewed(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.agentsAreSteady = true
+		c.runs("", "web-1")
+		c.until(2 * expireEvery)
+		if c.checks != 2 {
+			t.Errorf("the agent was checked %d times, want 2", c.checks)
 		}
 	})
 }

@@ -27,11 +27,11 @@ type entry struct {
 	record    record
 }
 
-// updateTargets reads the targets of a node from the discovery.
-func (h *History) updateTargets(n *node, now int64) {
+// updateTargets reads the targets of a node from the discovery, and reports whether they may have changed.
+func (h *History) updateTargets(n *node, now int64) (isRevised bool) {
 	revision := h.cfg.Discovery.Revision(n.name)
 	if n.listed && revision == n.revision {
-		return
+		return false
 	}
 	current := map[targetKey]*entry{}
 	var remote []Target
@@ -76,6 +76,7 @@ func (h *History) updateTargets(n *node, now int64) {
 		n.remote = remote
 		n.ended = append(n.ended, ended...)
 	})
+	return true
 }
 
 // hasMoved reports whether a removed target is now assigned to another node.

@@ -20,6 +20,9 @@ type round struct {
 	// loads has the load on each node of the first calls, and loaded counts those calls.
 	loads  map[string]load
 	loaded int
+	// index numbers the nodes, or is nil until they are final. extra has the nodes whose request is an extra one; see [requestQuota].
+	index map[string]int
+	extra map[string]bool
 }
 
 // accepts reports whether a call fits into a round that has others. Agents have a queue for each length of period, so a
@@ -38,23 +41,31 @@ func (r *round) add(c *call) {
 	r.total = r.total.plus(c.load())
 }
 
+// numberNodes sets r.index, unless it is set.
+func (r *round) numberNodes() {
+	if r.index != nil {
+		return
+	}
+	var plans []plan
+	for _, c := range r.calls {
+		plans = append(plans, c.planned...)
+	}
+	r.index = numberNodes(plans)
+}
+
 // send sends the requests. It returns nil if there were none. In either case, the caller must call [releaseCalls].
 func (r *round) send(ctx context.Context, begin admission, timeout time.Duration) (sent *roundRun) {
 	if len(r.calls) == 1 {
 		return nil
 	}
 	guardCalls(r.calls, func() error {
-		var plans []plan
-		for _, c := range r.calls {
-			plans = append(plans, c.planned...)
-		}
-		index := numberNodes(plans)
-		q, err := begin(ctx, len(index), timeout)
+		r.numberNodes()
+		q, err := begin(ctx, len(r.index), timeout)
 		if err != nil {
 			return err
 		}
 		defer q.End()
-		run := newRoundRun(ctx, r.calls, index)
+		run := newRoundRun(ctx, r.calls, r.index)
 		run.run(ctx, q)
 		sent = run
 		return nil

@@ -75,6 +75,8 @@ func (f *Fleet) shareInBatch(c *call) ([]coverage.Coverage, error) {
 // runRounds runs the calls that a batch has gathered.
 func (f *Fleet) runRounds(ctx context.Context, calls []*call) {
 	rounds := roundsOf(calls)
+	quota := batch.Value[requestQuota](ctx, f)
+	quota.admit(rounds)
 	shares := f.shares()
 	var running sync.WaitGroup
 	// Trusted rules come first, and must not wait for the rounds of tenants or of long windows.
@@ -85,11 +87,12 @@ func (f *Fleet) runRounds(ctx context.Context, calls []*call) {
 					continue
 				}
 				sent := r.send(ctx, share.Await, roundTimeoutOf(ctx))
+				quota.credit(r, sent)
 				if sent == nil {
 					releaseCalls(r.calls)
 					continue
 				}
-				running.Go(func() { sent.finish(ctx, shares.further.Await) })
+				running.Go(func() { sent.finish(ctx, shares.further.Await, r.extra) })
 			}
 		})
 	}

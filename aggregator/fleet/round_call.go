@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"sync"
 
@@ -121,6 +122,12 @@ func (c *call) await() error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.dropServed()
+	return c.err
+}
+
+// dropServed removes the served node periods from the plans of the merging. The caller holds c.mu.
+func (c *call) dropServed() {
 	for i, served := range c.served {
 		if !slices.Contains(served, true) {
 			continue
@@ -133,5 +140,38 @@ func (c *call) await() error {
 		}
 		c.merging.plans[i].nodePeriods = rest
 	}
-	return c.err
+}
+
+// nodes yields the node of each planned node period.
+func (c *call) nodes() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for i := range c.planned {
+			for _, t := range c.planned[i].nodePeriods {
+				if !yield(t.Node) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// omit reports some nodes as missing, and removes them from the plans. It must precede the round.
+func (c *call) omit(nodes map[string]bool, why *fanout.Result) {
+	for i := range c.planned {
+		for j, t := range c.planned[i].nodePeriods {
+			if nodes[t.Node] {
+				from := c.merging.known.nodeQuery(t)
+				from.abandoned = why
+				c.reportUndelivered(sharedTask{operation: uint16(i), nodePeriod: int32(j)}, from)
+			}
+		}
+	}
+	c.update(func() error {
+		c.dropServed()
+		c.planned = slices.Clone(c.merging.plans)
+		for i := range c.served {
+			c.served[i] = make([]bool, len(c.planned[i].nodePeriods))
+		}
+		return nil
+	})
 }

@@ -18,16 +18,19 @@ import (
 // between two steps, and a step may take up to a node timeout.
 const responseTime = fanout.DefaultNodeTimeout + 500*time.Millisecond
 
-var errOverloaded = errors.New("its agent had no time for the query, in two attempts; the node is overloaded, or the rules are too slow")
+var errOverloaded = errors.New("its agent had no time for the query; the node is overloaded, or the rules are too slow")
 
 // finish repeats the slow tasks of a round of rules, and releases its calls.
 //
 // All calls wait for the nodes with a trusted rule's task, so that their next operations share a round again. The other nodes
-// follow, and only the tenants' calls with a task there wait for them.
-func (r *roundRun) finish(ctx context.Context, begin admission) {
+// follow, and only the tenants' calls with a task there wait for them. An extra request is not repeated; see [round.extra].
+func (r *roundRun) finish(ctx context.Context, begin admission, extra map[string]bool) {
+	r.markDelayed()
 	var forTrusted, forTenants []int
 	for i, tasks := range r.slow {
 		switch {
+		case len(tasks) > 0 && extra[r.nodes[i].node]:
+			r.reportUnserved(i)
 		case len(tasks) < 2: // One task takes one request anyway, and has more time in its own.
 		case r.calls[tasks[0].call].isOfTenant():
 			forTenants = append(forTenants, i)
@@ -44,6 +47,15 @@ func (r *roundRun) finish(ctx context.Context, begin admission) {
 	releaseCalls(slices.DeleteFunc(slices.Clone(r.calls), func(c *call) bool { return slices.Contains(waiting, c) }))
 	r.repeat(ctx, begin, min(roundTimeoutOf(ctx), timeLeftOf(ctx)*4/5), forTenants)
 	releaseCalls(waiting)
+}
+
+// markDelayed marks the queries of the tenants' calls that have a slow task.
+func (r *roundRun) markDelayed() {
+	for _, c := range r.slowCalls(indexes(r.nodes)) {
+		if c.isOfTenant() {
+			c.pace().isDelayed.Store(true)
+		}
+	}
 }
 
 // timeLeftOf returns the time until the deadline of a batch or of a request. Without one, it returns the time of the shortest batch.
@@ -96,12 +108,13 @@ func (r *roundRun) repeat(ctx context.Context, begin admission, timeout time.Dur
 	})
 }
 
-// reportUnserved reports a node as missing for the tasks that a repetition had no time for. If its agents have failed, that concerns all tasks.
+// reportUnserved reports a node as missing for the tasks that its last request had no time for. If its agents have failed, that concerns all tasks.
 func (r *roundRun) reportUnserved(i int) {
 	from := r.nodes[i]
 	unserved := r.slow[i]
 	switch {
-	case from.merged:
+	case from.merged, len(unserved) > 0: // The node has received no request if all its tasks were withdrawn.
+		from.merged = true
 		from.settle(&fanout.Result{Outcome: coverage.Timeout, Err: errOverloaded, Asked: true})
 	case len(from.failures) > 0 && len(from.pieces) == 0:
 		unserved = r.tasks[i]

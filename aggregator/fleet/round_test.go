@@ -232,6 +232,54 @@ func TestSlowOperationsShareOneFurtherRequest(t *testing.T) {
 	}
 }
 
+// Each rule runs its second operation after its first. The trusted rule does not wait for the tenant, whose second operations
+// therefore miss the second round.
+func TestDelayedTenantStaysWithinTwiceTheRequests(t *testing.T) {
+	const usual = 2
+	type rule struct {
+		tenant, pods string
+		// missing is the number of nodes that the second result must lack.
+		missing int
+	}
+	for name, rules := range map[string][]rule{
+		"slow again":          {{"shop", "slow-1 slow-2", 2}, {"shop", "slow-endless slow-3", 2}, {"", "quick quick", 0}},
+		"quick in the second": {{"shop", "slow-1 quick", 0}, {"shop", "slow-endless quick", 0}, {"", "quick quick", 0}},
+		"no round is missed":  {{"shop", "slow-1 slow-2", 0}, {"shop", "slow-endless slow-3", 0}},
+		"no spare request":    {{"shop", "slow-1 quick", 2}, {"shop", "slow-endless quick", 2}, {"", "quick slow-4", 0}, {"", "quick slow-5", 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, a := seriesFleet(t, "node-0", "node-1")
+				overloaded := overloadedAgents{a, new(sync.Map)}
+				f.Via = always(exhaustedAgents{overloaded})
+				var queries []batch.Query
+				for _, r := range rules {
+					queries = append(queries, batch.Query{Tenant: r.tenant, Run: func(ctx context.Context) {
+						var last coverage.Coverage
+						for _, pod := range strings.Fields(r.pods) {
+							outcomes, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{eval.NewMerger(counting("pod", pod), 1)}, time.Minute)
+							if err != nil {
+								t.Errorf("%+v: %v", r, err)
+								return
+							}
+							last = outcomes[0].Coverage
+						}
+						if len(last.Missing) != r.missing || last.Answered != 2-r.missing {
+							t.Errorf("%+v: the second result has the coverage %+v", r, last)
+						}
+					}})
+				}
+				batch.Run(t.Context(), queries)
+				for node, requests := range overloaded.requests.Range {
+					if len(requests.([]string)) > 2*usual {
+						t.Errorf("%s has received %q", node, requests)
+					}
+				}
+			})
+		})
+	}
+}
+
 // exhaustedAgents are [overloadedAgents] that take all the time of a repeated request.
 type exhaustedAgents struct{ overloadedAgents }
 

@@ -57,6 +57,9 @@ func Unconfined(ctx context.Context) context.Context {
 // A valueKey identifies a [Value] by its key and its type.
 type valueKey[T any, K comparable] struct{ key K }
 
+// QueryValue is like [Value] for the variable of one query in a batch.
+func QueryValue[T any](ctx context.Context) *T { return Value[T](ctx, queryOf(ctx)) }
+
 // Value returns the variable that all queries of a batch share under a key. It starts as the zero value. Slow queries
 // may use it concurrently. Outside a batch, each call returns a new variable.
 func Value[T any, K comparable](ctx context.Context, key K) *T {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -119,6 +120,41 @@ func TestConnectionsOfAllLanesAreBounded(t *testing.T) {
 	requests.Wait()
 	if got := int(f.dials.Load()); got != limit {
 		t.Errorf("%d connections, want %d", got, limit)
+	}
+}
+
+func TestConnectionOfACollisionIsKept(t *testing.T) {
+	f := newFleet(t)
+	busy, free := make(chan struct{}), make(chan struct{})
+	f.serve(f.agentTLS(node), func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == wire.ChunksPath {
+			busy <- struct{}{}
+			<-free
+		}
+		_ = begin(w, node).End(false, nil)
+	})
+	c := f.client(Config{})
+	fetchLatest := func() {
+		if _, err := c.Latest(t.Context(), node, wire.Latest{}, nil); err != nil {
+			t.Error(err)
+		}
+	}
+	for range 2 {
+		var round sync.WaitGroup
+		round.Go(func() { _, _ = c.Via(rulePlan).Select(t.Context(), node, model.Query{}, nil) })
+		<-busy
+		fetchLatest()
+		free <- struct{}{}
+		round.Wait()
+
+		collided := time.Now()
+		for range perNode {
+			fetchLatest()
+		}
+		c.dialer.sweep(c.inRoster, collided)
+	}
+	if got := f.dials.Load(); got != perNode {
+		t.Errorf("%d connections were opened, want %d", got, perNode)
 	}
 }
 

@@ -67,6 +67,10 @@ func (t *Transport) acquire(ctx context.Context, to Endpoint, in lane) (*pooledC
 	if errors.Is(err, errBusy) {
 		return t.pools[in].acquire(ctx, to, perNode, 0)
 	}
+	isPeriodic := in == urgentLane || in == newestLane
+	if err == nil && isPeriodic { // Such requests collide again, and each collision would cost a handshake.
+		shared.keepAll(c)
+	}
 	return c, err
 }
 

@@ -37,6 +37,8 @@ type hostPool struct {
 	open    int           // connections, dials included
 	idle    []*pooledConn // the most recently used is last
 	waiting []chan *pooledConn
+	// alternates is set if the idle connections take turns. Otherwise, the second stays unused and is closed after [spareIdle].
+	alternates bool
 	// progress grows by the bytes that the connections receive, and by one step for each complete response.
 	progress atomic.Int64
 }
@@ -61,9 +63,8 @@ func (s *pool) acquire(ctx context.Context, to Endpoint, limit int, patience tim
 		l = &hostPool{to: to}
 		s.all[to] = l
 	}
-	if n := len(l.idle); n > 0 {
-		c := l.idle[n-1]
-		l.idle = l.idle[:n-1]
+	if len(l.idle) > 0 {
+		c := l.takeIdle()
 		s.mu.Unlock()
 		if time.Since(c.since) < s.cfg.IdleTimeout {
 			return c, nil
@@ -95,6 +96,26 @@ func (s *pool) acquire(ctx context.Context, to Endpoint, limit int, patience tim
 		s.handOver(l, <-turn)
 	}
 	return nil, cmp.Or(ctx.Err(), errBusy)
+}
+
+// takeIdle removes and returns one of the idle connections. The caller must hold the pool's mutex.
+func (l *hostPool) takeIdle() *pooledConn {
+	i := len(l.idle) - 1
+	if l.alternates {
+		i = 0
+	}
+	c := l.idle[i]
+	l.idle = slices.Delete(l.idle, i, i+1)
+	return c
+}
+
+// keepAll keeps all connections to an agent in use, if a request has needed c beside another.
+func (s *pool) keepAll(c *pooledConn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if isAdditional := c.host.open-len(c.host.idle) > 1; isAdditional {
+		c.host.alternates = true
+	}
 }
 
 // await receives from turn, and reports the progress of other requests meanwhile; see [WithQueued]. It

@@ -215,6 +215,9 @@ func compareChunks(a, b []byte) int {
 
 // tidy sorts chunks by pod. Of several chunks of one pod, it keeps the last.
 func tidy(pods [][]byte) [][]byte {
+	if isTidy(pods) {
+		return pods
+	}
 	slices.SortStableFunc(pods, compareChunks)
 	kept := pods[:0]
 	for i := range pods {
@@ -223,6 +226,19 @@ func tidy(pods [][]byte) [][]byte {
 		}
 	}
 	return kept
+}
+
+// isTidy reports whether chunks are sorted and of distinct pods, as agents send them.
+func isTidy(pods [][]byte) bool {
+	var previous chunk.Names
+	for i, b := range pods {
+		names := namesOf(b)
+		if i > 0 && previous.Compare(&names) >= 0 {
+			return false
+		}
+		previous = names
+	}
+	return true
 }
 
 // changes returns the index changes for pods that have started, pods that have ended, and
@@ -271,7 +287,21 @@ func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, wh
 // compareName compares a chunk's pod with a namespace and name. It ignores the UID.
 func compareName(b []byte, namespace, pod string) int {
 	n := namesOf(b)
-	return n.Compare(&chunk.Names{Namespace: []byte(namespace), Name: []byte(pod), UID: n.UID})
+	if string(n.Namespace) != namespace {
+		return compareText(n.Namespace, namespace)
+	}
+	return compareText(n.Name, pod)
+}
+
+// compareText compares bytes with a string. Unlike a call of strings.Compare, the operators copy neither.
+func compareText(b []byte, s string) int {
+	switch {
+	case string(b) == s:
+		return 0
+	case string(b) < s:
+		return -1
+	}
+	return 1
 }
 
 // find returns the chunks of a pod, one for each UID, or of a whole namespace if pod is empty.

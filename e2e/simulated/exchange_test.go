@@ -145,7 +145,7 @@ func (n *node) withRing(ring peer.Ring) http.Handler {
 }
 
 // withAllRules runs a test in a steady fleet with one aggregator, the built-in rules, and a team's rules on scraped series. The agent of
-// node-3 is like those of 9bb9f453.
+// node-3 is like an agent of 9bb9f453.
 func withAllRules(t *testing.T, test func(c *churn)) {
 	t.Helper()
 	withScraping(t, func(c *churn) {
@@ -240,8 +240,8 @@ func (c *churn) wantFewRequestsInOverload() {
 	usual := requestsIn(m.take())
 	reads := time.Duration(ring.reads.Load())
 	for _, step := range []struct {
-		delay    time.Duration
-		isEnough bool
+		delay   time.Duration
+		isWhole bool
 	}{{12 * time.Second / reads, true}, {48 * time.Second / reads, false}} {
 		c.advance(c.second()/60*60 + 95) // The rules of this minute have run.
 		m.take()
@@ -254,21 +254,17 @@ func (c *churn) wantFewRequestsInOverload() {
 		if count := routes[eval.Path].requests + routes[wire.ChunksPath].requests; count <= usual || count > 2*usual {
 			c.t.Errorf("with reads of %v, node-1 has received %+v, and usually %d requests", step.delay, routes, usual)
 		}
-		unserved := 0
-		for i, r := range got {
-			if r.Err == nil && r.Result.Coverage.FromCopies > 0 { // A copy stands in for an agent that does not respond in time.
-				unserved++
-				r.Result.Coverage.FromCopies = 0
-			}
-			gotText, wantText := describeResult(r.Result, r.Err), describeResult(want[i].Result, want[i].Err)
+		incomplete := 0
+		for i := range got {
+			gotText, wantText := describeResult(got[i].Result, got[i].Err), describeResult(want[i].Result, want[i].Err)
 			if strings.Contains(gotText, "lacks node-1 timeout") {
-				unserved++
+				incomplete++
 			} else if gotText != wantText {
 				c.t.Errorf("%s: got %s, want %s", queries[i].Text, gotText, wantText)
 			}
 		}
-		if (unserved == 0) != step.isEnough {
-			c.t.Errorf("with reads of %v, the agent of node-1 has not served %d rules", step.delay, unserved)
+		if (incomplete == 0) != step.isWhole {
+			c.t.Errorf("with reads of %v, %d results lack node-1", step.delay, incomplete)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/klauspost/compress/snappy"
+
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -82,6 +84,6 @@ func (p *server) writeAttached(out *wire.Writer, a Attachments) {
 func writeResult[T copies.Report | targets.Reply](out *wire.Writer, kind byte, result T) {
 	text, _ := json.Marshal(result) // cannot fail for these types
 	if len(text) <= MaxAttachmentBytes {
-		_ = out.Group(append([]byte{kind}, text...)) // The end of the response reports any error.
+		_ = out.Group(append([]byte{kind}, snappy.Encode(nil, text)...)) // The end of the response reports any error.
 	}
 }

@@ -101,18 +101,34 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 
 // writeSeries writes the records and the report.
 func writeSeries(ctx context.Context, out *wire.Writer, n *eval.Node, req *eval.Request) error {
-	var frame []byte
-	report, err := n.Run(ctx, req, func(operation int, record []byte) error {
-		frame = binary.AppendUvarint(frame[:0], uint64(operation))
-		frame = append(frame, record...)
-		return out.Group(frame)
+	if !req.Shared || !req.WantsCompact() {
+		return yieldSeries(ctx, n, req, out.Group)
+	}
+	var bundle eval.Bundle
+	err := yieldSeries(ctx, n, req, func(frame []byte) error {
+		bundle.Add(frame)
+		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if req.IsStanding() {
-		return out.Group(report.AppendCompact(frame[:0]))
+	return out.Group(bundle.Encode())
+}
+
+// yieldSeries runs a request, and calls yield with the frame of each record and of the report.
+func yieldSeries(ctx context.Context, n *eval.Node, req *eval.Request, yield func(frame []byte) error) error {
+	var frame []byte
+	report, err := n.Run(ctx, req, func(operation int, record []byte) error {
+		frame = binary.AppendUvarint(frame[:0], uint64(operation))
+		frame = append(frame, record...)
+		return yield(frame)
+	})
+	if err != nil {
+		return err
+	}
+	if req.WantsCompact() {
+		return yield(report.AppendCompact(frame[:0]))
 	}
 	encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
-	return out.Group(encoded)
+	return yield(encoded)
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// PatchesGroup has a patch for each chunk of the scrape. The response then has no chunks.
 	PatchesGroup byte = iota + 1
-	// ReportGroup has the JSON of a copies.Report, and ReplyGroup the JSON of a targets.Reply.
+	// ReportGroup has the JSON of a copies.Report, and ReplyGroup the JSON of a targets.Reply. Both are compressed with Snappy.
 	ReportGroup
 	ReplyGroup
 )

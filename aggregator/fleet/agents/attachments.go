@@ -3,6 +3,8 @@ package agents
 import (
 	"encoding/json"
 
+	"github.com/klauspost/compress/snappy"
+
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -27,7 +29,7 @@ type attached struct {
 	peer.Attachments
 	polled    func(*copies.Report)
 	confirmed func(*targets.Reply)
-	// report and reply have the JSON of the results.
+	// report and reply have the compressed JSON of the results.
 	report, reply []byte
 }
 
@@ -65,10 +67,10 @@ func (a *attached) finish(header *wire.Header) {
 }
 
 func (a *attached) parseReport(header *wire.Header) *copies.Report {
-	if header == nil || len(a.report) > peer.MaxAttachmentBytes {
+	if header == nil {
 		return nil
 	}
-	report, err := parseReport(a.report)
+	report, err := parseReport(resultText(a.report))
 	if err != nil {
 		return nil
 	}
@@ -77,12 +79,24 @@ func (a *attached) parseReport(header *wire.Header) *copies.Report {
 }
 
 func (a *attached) parseReply(header *wire.Header) *targets.Reply {
-	if header == nil || len(a.reply) > peer.MaxAttachmentBytes {
+	if header == nil {
 		return nil
 	}
 	reply := new(targets.Reply)
-	if json.Unmarshal(a.reply, reply) != nil {
+	if json.Unmarshal(resultText(a.reply), reply) != nil {
 		return nil
 	}
 	return reply
+}
+
+// resultText returns the JSON of an attachment's result, or nil if that is absent, invalid or too large.
+func resultText(compressed []byte) []byte {
+	if size, err := snappy.DecodedLen(compressed); err != nil || size > peer.MaxAttachmentBytes {
+		return nil
+	}
+	text, err := snappy.Decode(nil, compressed)
+	if err != nil {
+		return nil
+	}
+	return text
 }

@@ -167,6 +167,8 @@ type request struct {
 	reserve func(bytes int) bool // may be nil
 	// memory, if not nil, is the read buffer. It is replaced if a larger one was needed.
 	memory *[]byte
+	// unbundled is the buffer for the frames of a shared request for series.
+	unbundled *[]byte
 	// background is set if no query waits for the response.
 	background bool
 }

@@ -44,12 +44,14 @@ type seriesResult struct {
 func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail Tail, reserve func(bytes int) bool, each RecordsFunc) (SeriesReply, error) {
 	buffer := c.buffer()
 	defer c.buffers.Put(buffer)
+	unbundled := c.buffer()
+	defer c.buffers.Put(unbundled)
 	var result seriesResult
 	var err error
 	local := !c.canRun(node, r)
 	if !local {
 		limit := c.seriesBudget(r)
-		result, err = c.sendSeries(ctx, node, *r, tail, request{limit: limit, reserve: reserve, memory: buffer})
+		result, err = c.sendSeries(ctx, node, *r, tail, request{limit: limit, reserve: reserve, memory: buffer, unbundled: unbundled})
 		local = r.ReadsSummary() && Outcome(err) == coverage.VersionSkew // The agent may not know the metric's name.
 	}
 	if local && r.Shared {
@@ -141,6 +143,12 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	if err != nil {
 		return result, err
 	}
+	if r.Shared && len(frames) == 1 {
+		frames, err = unbundle(frames[0], &q)
+		if err != nil {
+			return result, &Error{Node: c.agentFor(node), Outcome: Outcome(err), Err: err}
+		}
+	}
 	if err := result.parse(frames, len(r.Operations)); err != nil {
 		return result, &Error{Node: c.agentFor(node), Outcome: coverage.Truncated, Err: err}
 	}
@@ -148,12 +156,33 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	return result, nil
 }
 
-// encodeSeries returns the body of a request. withTexts is as for [eval.Request.EncodeStanding].
+// unbundle returns the frames that the only frame of a response stands for. They count against the limits of q.
+func unbundle(frame []byte, q *request) ([][]byte, error) {
+	size, isBundle := eval.BundleSize(frame)
+	switch {
+	case !isBundle:
+		return [][]byte{frame}, nil
+	case int64(size) > q.limit:
+		return nil, errOverBudget
+	case q.reserve != nil && !q.reserve(size):
+		return nil, errQueryBudget
+	}
+	*q.unbundled = slices.Grow((*q.unbundled)[:0], size)[:size]
+	frames, err := eval.Unbundle(frame, *q.unbundled)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", wire.ErrMalformed, err)
+	}
+	return frames, nil
+}
+
+// encodeSeries sets r.Compact, and returns the body of the request. withTexts is as for [eval.Request.EncodeStanding].
 func (c *Client) encodeSeries(node string, r *eval.Request, withTexts bool) (body []byte, err error) {
+	canAbridge := c.canAbridge(c.agentFor(node))
+	r.Compact = canAbridge && !r.IsStanding()
 	switch {
 	case r.Operations[0].Join != nil: // Each node has another tail.
 		return encodeBody(node, *r)
-	case r.IsStanding() && c.canAbridge(c.agentFor(node)):
+	case r.IsStanding() && canAbridge:
 		body, err = r.EncodeStanding(withTexts)
 	default:
 		body, err = r.Encode()

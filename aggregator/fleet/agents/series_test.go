@@ -151,6 +151,24 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+func TestBundleCountsAgainstTheLimits(t *testing.T) {
+	var b eval.Bundle
+	b.Add(make([]byte, 1000))
+	for name, c := range map[string]struct {
+		request request
+		want    coverage.Outcome
+	}{
+		"enough room":        {request{limit: 2000}, coverage.OK},
+		"the node's limit":   {request{limit: 500}, coverage.OverBudget},
+		"the query's budget": {request{limit: 2000, reserve: func(bytes int) bool { return bytes < 500 }}, coverage.OverBudget},
+	} {
+		c.request.unbundled = new([]byte)
+		if _, err := unbundle(b.Encode(), &c.request); Outcome(err) != c.want {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
 func TestMalformedSeriesResponses(t *testing.T) {
 	for name, frames := range map[string][]string{
 		"empty":             nil,

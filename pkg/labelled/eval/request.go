@@ -48,6 +48,9 @@ type Request struct {
 	// get more time, and the request ends after RepeatedFor. Agents up to 9bb9f453 ignore both.
 	Repeated    int           `json:"repeated,omitempty"`
 	RepeatedFor time.Duration `json:"repeatedFor,omitempty"`
+	// Compact requests the encoding of [Report.AppendCompact] and, for a shared request, a [Bundle]. Standing operations imply it.
+	// Agents up to 9bb9f453 ignore it.
+	Compact bool `json:"compact,omitempty"`
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`

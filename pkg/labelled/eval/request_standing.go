@@ -13,10 +13,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 )
 
-// A request with standing operations has this form. Its response ends with a compact report.
+// A request with standing operations has this form. Its response is as for [Request.Compact].
 //
 //	request   = byte(standingFormat) uvarint(count) operation… JSON of the other fields
-//	operation = varint(start) varint(end − start) ( uvarint(length) text | byte(0) ID )
+//	operation = varint(start − previous start) varint(end − start) ( uvarint(length) text | byte(0) ID )
 //
 // The text is the JSON of an operation whose times are 0, and the ID is a hash of the text. No JSON begins with standingFormat.
 const standingFormat = 1
@@ -57,8 +57,10 @@ func (o *Operation) setTimes(start, end int64) {
 type Standing struct {
 	id   operationID
 	text []byte
-	// whole has the text. usual has the ID instead, if agents probably have the text.
-	whole, usual []byte
+	// start and end are the times of the operation.
+	start, end int64
+	// wasSent is set if agents probably have the text.
+	wasSent bool
 }
 
 // A Store holds the texts of standing operations. An agent's store has the texts that it has received, and an aggregator's store
@@ -74,18 +76,15 @@ func NewStore(keep time.Duration) *Store {
 
 // Encode returns the encoding of an operation without a join.
 func (s *Store) Encode(o Operation) (*Standing, error) {
-	times := binary.AppendVarint(binary.AppendVarint(nil, o.Start), o.End-o.Start)
+	encoded := &Standing{start: o.Start, end: o.End}
 	o.setTimes(0, 0)
 	text, err := json.Marshal(o)
 	if err != nil {
 		return nil, err
 	}
-	encoded := &Standing{id: idOf(text), text: text}
-	encoded.whole = bytes.Join([][]byte{times, binary.AppendUvarint(nil, uint64(len(text))), text}, nil)
-	encoded.usual = encoded.whole
-	if _, wasSent := s.texts.Get(encoded.id); wasSent {
-		encoded.usual = bytes.Join([][]byte{times, {0}, encoded.id[:]}, nil)
-	}
+	encoded.text = text
+	encoded.id = idOf(text)
+	_, encoded.wasSent = s.texts.Get(encoded.id)
 	return encoded, nil
 }
 
@@ -101,6 +100,9 @@ func (s *Store) keep(id operationID, text []byte) {
 // IsStanding reports whether all operations of a valid request have a standing encoding.
 func (r *Request) IsStanding() bool { return len(r.Standing) == len(r.Operations) }
 
+// WantsCompact reports whether the response is as for [Request.Compact].
+func (r *Request) WantsCompact() bool { return r.Compact || r.IsStanding() }
+
 // EncodeStanding encodes a request of standing operations. withTexts is for an agent that has returned [ErrUnknownID].
 func (r *Request) EncodeStanding(withTexts bool) ([]byte, error) {
 	rest := *r
@@ -109,16 +111,21 @@ func (r *Request) EncodeStanding(withTexts bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	parts := make([][]byte, 0, 64)
-	parts = append(parts, binary.AppendUvarint([]byte{standingFormat}, uint64(len(r.Standing))))
+	const usualBytes = 16 // of an operation with its ID
+	body := make([]byte, 0, usualBytes*(len(r.Standing)+1)+len(envelope))
+	body = binary.AppendUvarint(append(body, standingFormat), uint64(len(r.Standing)))
+	var previous int64
 	for _, o := range r.Standing {
-		if withTexts {
-			parts = append(parts, o.whole)
+		body = binary.AppendVarint(body, o.start-previous)
+		body = binary.AppendVarint(body, o.end-o.start)
+		previous = o.start
+		if o.wasSent && !withTexts {
+			body = append(append(body, 0), o.id[:]...)
 		} else {
-			parts = append(parts, o.usual)
+			body = append(binary.AppendUvarint(body, uint64(len(o.text))), o.text...)
 		}
 	}
-	return bytes.Join(append(parts, envelope), nil), nil
+	return append(body, envelope...), nil
 }
 
 var errStanding = errors.New("malformed standing operations")
@@ -135,8 +142,9 @@ func (s *Store) ParseRequest(body []byte) (*Request, error) {
 	var operations []Operation
 	var standing []*Standing
 	size := 0
+	var start int64
 	for range count {
-		start := d.signed()
+		start += d.signed()
 		end := start + d.signed()
 		one, err := s.readStanding(&d)
 		if err != nil {

@@ -3,6 +3,7 @@ package agents
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
@@ -59,6 +60,8 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	case c.canAbridge(node):
 		if base != nil {
 			r.rawQuery += "&" + wire.BaseParam + "=" + base.String()
+			r.memory = c.buffer() // Patches are not kept.
+			defer c.buffers.Put(r.memory)
 		}
 		extra = c.attach(node)
 		defer func() { extra.finish(header) }()
@@ -91,6 +94,9 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	}
 	header = in.Header
 	reply.Chunks = append(reply.Chunks, chunks...)
+	if r.memory != nil {
+		detach(reply.Chunks)
+	}
 	if len(patches) > 0 {
 		var invalid error
 		reply.Chunks, invalid = applyPatches(base, patches, maxChunkBytes, reserve)
@@ -108,6 +114,15 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	reply.Local = c.local(node) != nil
 	reply.KubeletFailure = sampleGapsOf(in).Why
 	return reply, err
+}
+
+// detach moves chunks from the read buffer into a buffer of their own.
+func detach(chunks [][]byte) {
+	rest := slices.Concat(chunks...)
+	for i, c := range chunks {
+		chunks[i] = slices.Clip(rest[:len(c)])
+		rest = rest[len(c):]
+	}
 }
 
 // applyPatches returns the chunks of a response with patches. base and reserve may be nil.

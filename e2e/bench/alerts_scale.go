@@ -10,16 +10,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 )
 
-// nodesPerMinute is the number of nodes whose agents and aggregator can evaluate all rules in a minute of two cores.
-// A larger cluster gets a longer interval.
-const nodesPerMinute = 2000
+// maxWarmUps limits the evaluations before the measurement. The first ones compete with the filling of caches, and all
+// agents share the machine's cores.
+const maxWarmUps = 10
 
 // measureAlerts measures one aggregator that evaluates the rules, and checks its other results.
 func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
-	interval := time.Duration(nodes/nodesPerMinute+1) * time.Minute
-	flags := append([]string{"--alert-interval", interval.String(), "--request-timeout", (2 * interval).String()}, alertFlags...)
 	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
-		aggregator, err := c.startSettled(ctx, "with-alerts", flags...)
+		aggregator, err := c.startSettled(ctx, "with-alerts", alertFlags...)
 		if err != nil {
 			return err
 		}
@@ -27,20 +25,38 @@ func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
 		if _, err := awaitRules(ctx, aggregator); err != nil {
 			return err
 		}
-		if err := c.awaitEvaluation(ctx, aggregator, checks.settled); err != nil {
+		if err := checks.awaitSteadyRules(ctx); err != nil {
 			return err
 		}
 		smallErr := c.measureSmallRule(ctx, aggregator)
 		c.background.Go(func() { c.churn(ctx) })
-		err = c.measureEvaluation(ctx, aggregator, interval)
+		err = c.measureEvaluation(ctx, aggregator)
 		return errors.Join(smallErr, err, checks.run(ctx))
 	})
 }
 
+// awaitSteadyRules waits until two evaluations in a row are complete. The next one then has no surveys.
+func (k checker) awaitSteadyRules(ctx context.Context) (err error) {
+	after := k.settled
+	wasComplete := false
+	for range maxWarmUps {
+		if err := k.cluster.awaitEvaluation(ctx, k.aggregator, after); err != nil {
+			return err
+		}
+		after = time.Now()
+		err = k.checkRules(ctx)
+		if err == nil && wasComplete {
+			return nil
+		}
+		wasComplete = err == nil
+	}
+	return err
+}
+
 // measureEvaluation reports an aggregator's usage in the minute that begins with its next evaluation, or until the end of
-// that. It is the second evaluation, and so has neither surveys nor the search for leaks.
-func (c *cluster) measureEvaluation(ctx context.Context, aggregator *pod, interval time.Duration) error {
-	start := time.Now().Add(-ruleDelay).Truncate(interval).Add(interval + ruleDelay)
+// that evaluation.
+func (c *cluster) measureEvaluation(ctx context.Context, aggregator *pod) error {
+	start := time.Now().Add(-ruleDelay).Truncate(time.Minute).Add(time.Minute + ruleDelay)
 	if err := sleep(ctx, time.Until(start)); err != nil {
 		return err
 	}

@@ -146,6 +146,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 		fleet.VolumePercent = 10
 		fleet.ExtraMemory = 240 << 20
 		fleet.Sources = true
+		fleet.ShareParsing = true
 	}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {

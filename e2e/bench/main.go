@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"runtime/debug"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 )
@@ -19,6 +20,7 @@ compiled those programs once. Run it as root, in the root of the repository:
   make bench BENCH_FLAGS='--only dashboards --dashboard-nodes 20'`
 
 func main() {
+	debug.SetGCPercent(400) // Thousands of virtual agents share this heap, and the cores with the measured programs.
 	cfg := &config{}
 	c := cli.Command{Name: "bench", About: about, Version: "dev", Config: cfg,
 		Run: func(ctx context.Context, log *slog.Logger) error { return run(ctx, *cfg, os.Stdout, log) }}

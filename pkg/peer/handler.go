@@ -67,7 +67,6 @@ type server struct {
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
 	rollups             *eval.RollupCache
-	standing            *eval.Store
 	short, medium, long queue
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds
@@ -98,6 +97,8 @@ type Config struct {
 	// Report and Confirm serve [Attachments]. The newest values wait for them, so they must not wait for the disk. Both may be nil.
 	Report  func() copies.Report
 	Confirm func(targets.Update) targets.Reply
+	// ParseSeries decodes a request for series. If it is nil, the handler uses an [eval.Store] of its own.
+	ParseSeries func(body []byte) (*eval.Request, error)
 }
 
 // Handler returns the handler of the peer API, which package wire defines. It does not
@@ -144,8 +145,11 @@ func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 }
 
 func newServer(cfg Config, r Ring, log *slog.Logger) *server {
+	if cfg.ParseSeries == nil {
+		cfg.ParseSeries = eval.NewStore(eval.AgentsKeep).ParseRequest
+	}
 	return &server{
-		rollups: eval.NewRollupCache(), standing: eval.NewStore(eval.AgentsKeep), cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
+		rollups: eval.NewRollupCache(), cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
 		short:   queue{turns: make(chan struct{}, shortTurns)},
 		medium:  queue{turns: make(chan struct{}, mediumTurns)},
 		long:    queue{turns: make(chan struct{}, longTurns)},

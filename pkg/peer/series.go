@@ -52,7 +52,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 	if err != nil {
 		return "", nil, err
 	}
-	req, err := p.standing.ParseRequest(body)
+	req, err := p.cfg.ParseSeries(body)
 	if err != nil {
 		return "", nil, err
 	}

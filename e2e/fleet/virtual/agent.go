@@ -64,6 +64,9 @@ func newAgent(c *Config, all histories, node int, log *slog.Logger) (*agent, err
 		return nil, fmt.Errorf("%s: %w", a.name, err)
 	}
 	cfg := peer.Config{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: changes{own: own, all: all}}
+	if c.parser != nil {
+		cfg.ParseSeries = c.parser.parse
+	}
 	mux := http.NewServeMux()
 	if c.Copies {
 		held := &ledger{ring: a.ring, all: all, grants: map[string]copies.Grant{}}

@@ -26,7 +26,7 @@ const (
 )
 
 // Config says what fleet of virtual agents to run. All but Reserve, Lifetime, UnhealthyPercent, ExtraMemory,
-// VolumePercent, Copies, Sources and Log is required.
+// VolumePercent, Copies, Sources, ShareParsing and Log is required.
 type Config struct {
 	Nodes int
 	// Reserve is how many of the nodes, counted from the last, are absent until [Fleet.Add].
@@ -55,6 +55,9 @@ type Config struct {
 	// Sources gives the agents made-up series: those of the sources that the built-in alerts read, and those
 	// of each [Endpoint]. Their change logs then reach back as far as their samples.
 	Sources bool
+	// ShareParsing lets the agents decode equal requests of rules only once. An agent then never lacks the text of a standing
+	// operation that another has received.
+	ShareParsing bool
 	// Host is the address of the i-th node, Spare another one that it may have
 	// after a restart. All are in 127.0.0.0/8.
 	Host, Spare func(i int) netip.Addr
@@ -73,7 +76,8 @@ type Config struct {
 	// Log gets what goes wrong. It may be nil.
 	Log *slog.Logger
 
-	life int // slots; 0 is lifeSlots. Templates of shorter lives are made faster.
+	parser *sharedParser // nil without ShareParsing
+	life   int           // slots; 0 is lifeSlots. Templates of shorter lives are made faster.
 }
 
 // Validate says what is wrong, naming the flags of rollcall-fleet.

@@ -27,6 +27,7 @@
 //	target.go    the series of its scraped pods
 //	truth.go     what it should say, from the samples and not from the chunks
 //	agent.go     one agent: its listener, its server, its faults
+//	parser.go    the decoding of requests, which agents may share
 //	ledger.go    its reports and the copies that it was ordered to hold
 //	changes.go   its change log
 //	scraper.go   its list of targets

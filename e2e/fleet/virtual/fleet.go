@@ -47,6 +47,9 @@ func New(cfg Config) (*Fleet, error) {
 			l.learnNames()
 		}
 	}
+	if cfg.ShareParsing {
+		f.cfg.parser = newSharedParser()
+	}
 	all := newHistories(cast)
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))

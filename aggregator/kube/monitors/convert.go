@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unique"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -28,11 +29,11 @@ func convertPod(o *corev1.Pod) *monitor.Pod {
 		return nil
 	}
 	p := &monitor.Pod{
-		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Node: o.Spec.NodeName, IP: ip, HostNetwork: o.Spec.HostNetwork,
+		Namespace: shared(o.Namespace), Name: o.Name, UID: string(o.UID), Node: shared(o.Spec.NodeName), IP: ip, HostNetwork: o.Spec.HostNetwork,
 		KubeletUID: cmp.Or(o.Annotations[corev1.MirrorPodAnnotationKey], string(o.UID)),
 		Hostname:   o.Spec.Hostname, Subdomain: o.Spec.Subdomain, Created: o.CreationTimestamp.Time,
-		Phase: string(o.Status.Phase), Leaving: o.DeletionTimestamp != nil,
-		Labels: fewLabels(o.Labels), Annotations: shortAnnotations(o.Annotations), Oversized: len(o.Labels) > monitor.MaxObjectLabels,
+		Phase: shared(string(o.Status.Phase)), Leaving: o.DeletionTimestamp != nil,
+		Labels: shared(fewLabels(o.Labels)), Annotations: shared(shortAnnotations(o.Annotations)), Oversized: len(o.Labels) > monitor.MaxObjectLabels,
 	}
 	p.HostIP, _ = netip.ParseAddr(o.Status.HostIP) // It is only a label.
 	if len(o.Status.PodIPs) > 1 {
@@ -42,7 +43,8 @@ func convertPod(o *corev1.Pod) *monitor.Pod {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 	if owner := metav1.GetControllerOf(o); owner != nil {
-		p.ControllerKind, p.ControllerName = owner.Kind, owner.Name
+		p.ControllerKind = shared(owner.Kind)
+		p.ControllerName = shared(owner.Name)
 	}
 	for i := range o.Spec.Containers {
 		c := &o.Spec.Containers[i]
@@ -55,6 +57,9 @@ func convertPod(o *corev1.Pod) *monitor.Pod {
 	return p
 }
 
+// shared returns a copy of a value that shares its memory with recent equal values. A list has the replicas of a workload in a row.
+func shared[T comparable](value T) T { return unique.Make(value).Value() }
+
 // bindsLoopback reports whether an argument of a component of the control plane binds its metrics to the loopback address.
 func bindsLoopback(arg string) bool {
 	urls, ofEtcd := strings.CutPrefix(arg, "--listen-metrics-urls=")
@@ -62,7 +67,7 @@ func bindsLoopback(arg string) bool {
 }
 
 func convertContainer(o *corev1.Container, statuses []corev1.ContainerStatus, isInit bool) monitor.Container {
-	c := monitor.Container{Name: o.Name, Image: o.Image, Init: isInit}
+	c := monitor.Container{Name: shared(o.Name), Image: shared(o.Image), Init: isInit}
 	configuresState := func(arg string) bool { return strings.HasPrefix(arg, "--custom-resource-state-config") }
 	c.CustomResources = slices.ContainsFunc(o.Command, configuresState) || slices.ContainsFunc(o.Args, configuresState)
 	if i := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == o.Name }); i >= 0 {

@@ -5,15 +5,24 @@ import (
 	"time"
 )
 
-// maxGathering limits how long a request waits for others.
+// maxGathering limits how long a request waits for others, from the last turn of a query without a tenant on. In a large cluster,
+// those queries may compute for longer, and a second round would only add to the load.
 const maxGathering = 5 * time.Second
+
+// gatheringPart limits the whole wait to a part of the batch's time, unless that is less than maxGathering.
+const gatheringPart = 3
 
 // A gathering holds the requests that will be sent together.
 type gathering struct {
 	requests sender
 	count    int
 	overdue  *time.Timer
+	// latest is the latest time for overdue.
+	latest time.Time
 }
+
+// postpone restarts the wait for further requests.
+func (g *gathering) postpone() { g.overdue.Reset(min(maxGathering, time.Until(g.latest))) }
 
 // A sender is a [requestList] of any type.
 type sender interface{ send(context.Context) }
@@ -25,7 +34,7 @@ type requestList[T any] struct {
 
 func (l *requestList[T]) send(ctx context.Context) { l.sendFunc(ctx, l.all) }
 
-// Gather is like [Leave], but also hands in a request. When all pending requests are gathered ones, or after 5 s, the batch
+// Gather is like [Leave], but also hands in a request. When all pending requests are gathered ones, or after a limit, the batch
 // passes them to send in a new goroutine. The caller must wait for its own response in between.
 //
 // All calls in one batch must have the same type of request, and equivalent functions.
@@ -71,7 +80,7 @@ func (q *startedQuery) leave(bytes int) (resume func()) {
 }
 
 func (b *batch) beginGathering(requests sender) {
-	g := &gathering{requests: requests}
+	g := &gathering{requests: requests, latest: time.Now().Add(max(maxGathering, b.timeout/gatheringPart))}
 	g.overdue = time.AfterFunc(maxGathering, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()

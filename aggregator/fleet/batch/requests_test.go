@@ -81,6 +81,7 @@ func oncePerBatch(run step) step {
 
 func TestGather(t *testing.T) {
 	a, b, c := gathers("a", 0), gathers("b", 0), gathers("c", 0)
+	busy := [][]step{{computes(time.Second / 2)}}
 	for name, tt := range map[string]struct {
 		queries [][]step
 		want    string
@@ -94,6 +95,13 @@ func TestGather(t *testing.T) {
 		"a request that takes long":     {[][]step{{a}, {leaves(time.Minute), b}}, "a at 5s, b at 1m0s"},
 		"no room for more requests":     {[][]step{{gathers("a", maxPendingBytes)}, {b}, {c}}, "a at 0s, bc at 1s"},
 		"shared work":                   {[][]step{{oncePerBatch(a), b}, {oncePerBatch(a), c}}, "a at 0s, bc at 1s"},
+		"many queries that compute": {
+			slices.Concat([][]step{{a}}, slices.Repeat(busy, 14), [][]step{{b}}), "ab at 7s",
+		},
+		"too many queries that compute": {
+			slices.Concat([][]step{{computes(time.Second / 4), a}, {computes(time.Second / 4)}}, slices.Repeat(busy, 40), [][]step{{b}}),
+			"a at 15.25s, b at 20.5s",
+		},
 		"too many requests": {
 			slices.Repeat([][]step{{a}}, maxPending+1), strings.Repeat("a", maxPending) + " at 0s, a at 1s",
 		},
@@ -109,7 +117,9 @@ func TestGather(t *testing.T) {
 						}
 					}})
 				}
-				Run(t.Context(), queries)
+				ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
+				defer cancel()
+				Run(ctx, queries)
 				if got := strings.Join(s.log, ", "); got != tt.want {
 					t.Errorf("sent %s; want %s", got, tt.want)
 				}

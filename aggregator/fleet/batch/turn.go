@@ -44,6 +44,9 @@ func (q *startedQuery) endTurn() {
 		q.used += took
 		b.used[q.tenant] += took
 		q.timer.Stop()
+		if q.tenant == "" && b.gathering != nil {
+			b.gathering.postpone()
+		}
 	}
 	q.batch.advance()
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -55,6 +56,8 @@ type Failures struct {
 	mu sync.Mutex
 	// joined is the time of the last round that has run a search.
 	joined time.Time
+	// isInRound is set until that round ends.
+	isInRound atomic.Bool
 }
 
 // A failureReport is the result of one check. It is immutable.
@@ -76,7 +79,9 @@ func (s *Failures) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)
 	}
 	s.joined = at
 	planned, queries := s.plan(at)
+	s.isInRound.Store(true)
 	return queries, func(results []promql.BatchResult) {
+		defer s.isInRound.Store(false)
 		planned.results = results
 		select {
 		case s.searches <- planned:
@@ -107,6 +112,9 @@ func (s *Failures) Run(ctx context.Context) {
 			overdue.Reset(checkEvery + roundGrace)
 		case <-overdue.C:
 			overdue.Reset(checkEvery)
+			if s.isInRound.Load() { // A search of its own would make a slow round slower.
+				continue
+			}
 		}
 		limited, cancel := context.WithTimeout(ctx, checkTimeout)
 		err := obs.Guard(s.cfg.Log, func() error {

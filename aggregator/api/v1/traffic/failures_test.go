@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -171,6 +172,33 @@ func TestFailureOutlastsFailedQueries(t *testing.T) {
 		}
 		if minute == 5 {
 			m.err = errors.New("timeout")
+		}
+	})
+}
+
+func TestSlowRoundCausesNoFurtherSearch(t *testing.T) {
+	t.Parallel()
+	m := &memory{t: t}
+	synctest.Test(t, func(t *testing.T) {
+		var searches atomic.Int64
+		count := func(context.Context, []promql.Query) []promql.BatchResult {
+			searches.Add(1)
+			return nil
+		}
+		isReady := func() error { return nil }
+		failures := NewChecks(Config{Inputs: m.inputs(), Batch: count, Metrics: m.catalog, Ready: isReady}).Failures
+		go failures.Run(t.Context())
+		time.Sleep(checkEvery / 2)
+		_, accept := failures.Due(time.Now())
+		time.Sleep(checkTimeout)
+		accept(nil)
+		time.Sleep(checkEvery)
+		if got := searches.Load(); got != 1 {
+			t.Errorf("got %d searches outside the round, want only the first", got)
+		}
+		time.Sleep(checkEvery)
+		if got := searches.Load(); got != 2 {
+			t.Errorf("got %d searches after the rounds have stopped, want 2", got)
 		}
 	})
 }

@@ -31,6 +31,8 @@ func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
 		smallErr := c.measureSmallRule(ctx, aggregator)
 		c.background.Go(func() { c.churn(ctx) })
 		err = c.measureEvaluation(ctx, aggregator)
+		// During an evaluation, the checks would mostly measure the virtual agents.
+		err = errors.Join(err, c.awaitEvaluation(ctx, aggregator, time.Now().Add(-time.Minute/2)))
 		return errors.Join(smallErr, err, checks.run(ctx))
 	})
 }

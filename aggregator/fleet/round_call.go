@@ -51,7 +51,7 @@ type call struct {
 	mu      sync.Mutex
 	merging *merging
 	served  [][]bool // by operation and node period
-	// cutShort is set if the round has served some nodes, and had no time left for others.
+	// cutShort is set if the round has served some nodes, and its time has ended before or during the requests to others.
 	cutShort bool
 	err      error
 }

@@ -124,12 +124,12 @@ func (r *roundRun) run(ctx context.Context, q *fanout.Query) {
 	r.fleet.runAdmitted(ctx, q, r.nodes, inTransit(r.send))
 	// No call waits for these agents again.
 	failures := map[string]map[string]fanout.Result{}
-	var anyServed, anyUnasked bool
+	var anyServed, anyLate bool
 	for i := range r.nodes {
 		n := &r.nodes[i]
 		own := n.failures[n.node]
 		anyServed = anyServed || n.merged
-		anyUnasked = anyUnasked || !n.asked && own.RanOutOfTime()
+		anyLate = anyLate || own.RanOutOfTime()
 		maps.DeleteFunc(n.failures, func(_ string, result fanout.Result) bool { return result.RanOutOfTime() })
 		if len(n.failures) > 0 {
 			failures[n.node] = n.failures
@@ -138,7 +138,7 @@ func (r *roundRun) run(ctx context.Context, q *fanout.Query) {
 	for _, c := range r.calls {
 		c.update(func() error {
 			c.merging.failures = failures
-			c.cutShort = anyServed && anyUnasked
+			c.cutShort = anyServed && anyLate
 			return nil
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -127,6 +128,36 @@ func TestRoundWithoutEnoughTimeIsContinued(t *testing.T) {
 		wantCountsInBatch(t, f, size)
 		if len(a.asked) > size+1 { // The end of the first round interrupts one.
 			t.Errorf("%d nodes have served %d requests", size, len(a.asked))
+		}
+	})
+}
+
+// A stalledAgent is the agent of node-0, whose first request lasts until it is canceled. It counts its requests.
+type stalledAgent struct {
+	*fakeAgents
+	requests atomic.Int64
+}
+
+func (s *stalledAgent) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	if node == "node-0" && s.requests.Add(1) == 1 {
+		<-ctx.Done()
+		return agents.SeriesReply{}, &agents.Error{Node: node, Outcome: coverage.Timeout, Err: ctx.Err()}
+	}
+	return s.fakeAgents.Series(ctx, node, r, tail, reserve, each)
+}
+
+func TestRoundThatInterruptsItsLastRequestIsContinued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 3
+		f, a := seriesFleet(t, numberedNodes(size)...)
+		fan := fanout.New(fanout.Config{NodeTimeout: time.Minute}, a, prometheus.NewRegistry())
+		t.Cleanup(fan.Close)
+		f.Fanout = fan
+		stalled := &stalledAgent{fakeAgents: a}
+		f.Via = always(stalled)
+		wantCountsInBatch(t, f, size)
+		if got := stalled.requests.Load(); got != 2 {
+			t.Errorf("node-0 has received %d requests, want 2", got)
 		}
 	})
 }

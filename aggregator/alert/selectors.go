@@ -22,6 +22,8 @@ const (
 	checkEvery, checkTime = time.Minute, 2 * time.Second
 	// maxCheckPause is the longest time between two checks of a selector. maxHintPause applies while it has a hint.
 	maxCheckPause, maxHintPause = time.Hour, 5 * time.Minute
+	// maxCheckAge is how late an evaluation may be, beyond [Env.Delay], and still take steps of checks.
+	maxCheckAge = 5 * time.Minute
 	// replayCheckTime limits the time for checking the selectors of all rules of a replay.
 	replayCheckTime = 10 * time.Second
 )
@@ -138,8 +140,11 @@ func (m *Manager) finishUrgentChecks(ctx context.Context, now time.Time) {
 // ends its check.
 type checkSteps struct{ manager *Manager }
 
-// Due implements [Companion].
+// Due implements [Companion]. It skips an evaluation of the past, whose listings would yield outdated hints and lengthen the pauses.
 func (c checkSteps) Due(at time.Time) (queries []promql.Query, accept func([]promql.BatchResult)) {
+	if isBackfill := time.Since(at) > c.manager.env.Delay+maxCheckAge; isBackfill {
+		return nil, nil
+	}
 	all := c.manager.dueSelectors(at)
 	for _, s := range all {
 		if s.progress == nil {

@@ -78,6 +78,39 @@ func TestSelectorWithSeriesIsCheckedOnlyInTheBatch(t *testing.T) {
 	})
 }
 
+// A stepTimes is an evaluator that reports the time of each step of a check.
+type stepTimes struct {
+	Evaluator
+	report func(at time.Time)
+}
+
+func (e stepTimes) Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+	for _, q := range queries {
+		if q.Check != nil {
+			e.report(q.Time)
+		}
+	}
+	return e.Evaluator.Batch(ctx, queries)
+}
+
+func TestBackfillChecksNoSelectorsInThePast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps atomic.Int64
+		evaluator := stepTimes{constant(), func(at time.Time) {
+			steps.Add(1)
+			if age := time.Since(at); age > testDelay+maxCheckAge {
+				t.Errorf("a step lists the series of %v ago", age)
+			}
+		}}
+		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})
+		start(t, Config{Backfill: time.Hour}, Env{Rules: rules, Evaluator: evaluator}, new(inbox))
+		after(1)
+		if steps.Load() == 0 {
+			t.Error("the selector was never checked")
+		}
+	})
+}
+
 func TestEditOfAnotherRuleKeepsTheHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})

@@ -111,6 +111,7 @@ func (q *requestQuota) charge(r *round) {
 }
 
 // credit gives a spare request to each node whose usual request of a round needs no repetition. sent is the result of [round.send].
+// That is known only after the round, so a delayed call that is admitted meanwhile may lack a node although a spare request follows.
 func (q *requestQuota) credit(r *round, sent *roundRun) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

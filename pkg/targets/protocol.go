@@ -40,7 +40,7 @@ type Update struct {
 	// Serial is the highest resource version that the aggregator has seen. An agent prefers the list with the higher one.
 	// It is 0 if the aggregator's objects of some kind may be outdated.
 	Serial uint64 `json:"serial,omitempty"`
-	// Age is the time since an aggregator sent the update, if an agent passes it on.
+	// Age is the time since an aggregator drafted the update, if it is sent later or an agent passes it on.
 	Age time.Duration `json:"age,omitempty"`
 	// Assigns is set by the aggregators that assign remote targets. Those up to ddd9cfb do not.
 	Assigns bool `json:"assigns,omitempty"`

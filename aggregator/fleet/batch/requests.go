@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxGathering limits how long a request waits for others, from the last turn of a query without a tenant on. In a large cluster,
-// those queries may compute for longer, and a second round would only add to the load.
+// maxGathering limits how long a request waits for others. Each turn of a query without a tenant restarts that wait. In a large
+// cluster, those queries may compute for longer, and a second round would only add to the load.
 const maxGathering = 5 * time.Second
 
 // gatheringPart limits the whole wait to a part of the batch's time, unless that is less than maxGathering.

@@ -22,7 +22,8 @@ func (f *Facts) leakLimit(pod Name, container string) float64 {
 	return specOf(o, container).Limits.Of("memory")
 }
 
-// LimitsAtRisk returns a function like leakLimit that returns 0 unless growth would be a problem for the container.
+// LimitsAtRisk returns a function for the memory limit of a running container, in bytes. That function returns 0 unless growth
+// would be a problem for the container.
 //
 // Steady growth is not enough. A healthy JVM touches new pages of its heap at a constant rate, often for hours, and
 // stops without slowing down first. So the container must have hit its limit before, or be near it.

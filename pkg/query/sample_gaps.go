@@ -60,11 +60,13 @@ func (s *SampleGaps) Record(c *coverage.Coverage, node string, q *Request) {
 		if slices.ContainsFunc(gaps, func(g Gap) bool { return g != gaps[0] }) {
 			why += ", and in other periods"
 		}
-		c.Gaps = append(c.Gaps, coverage.Missing{Node: node, Outcome: coverage.NoSamples, Err: why})
+		m := coverage.Missing{Node: node, Outcome: coverage.NoSamples, Err: why}
 		periods := make([]period.Period, len(gaps))
 		for i, g := range gaps {
 			periods[i] = period.Period{From: g.From, To: g.To + 1}
+			m.GapEnd = max(m.GapEnd, periods[i].To)
 		}
+		c.Gaps = append(c.Gaps, m)
 		c.AddGapPeriods(periods...)
 	}
 	if s.Why == "" {

@@ -78,6 +78,8 @@ type Missing struct {
 	// CopyUntil is the time up to which the result has the node's samples from
 	// a copy, in Unix seconds. It is 0 if no copy was used.
 	CopyUntil int64
+	// GapEnd is the end of the last gap of a node in [Coverage.Gaps], in Unix seconds.
+	GapEnd int64
 	// Partly is set if the result may have the node in other parts of its period; see [Union.OfParts].
 	Partly bool
 	// WrongClock is set if the node's clock is off. Err then has the offset, unless the nodes are hidden.
@@ -194,7 +196,7 @@ func (c *Coverage) HideNodes() {
 	strip := func(all []Missing) []Missing {
 		stripped := make([]Missing, len(all))
 		for i, m := range all {
-			stripped[i] = Missing{Outcome: m.Outcome, Age: m.Age, Partly: m.Partly, WrongClock: m.WrongClock}
+			stripped[i] = Missing{Outcome: m.Outcome, Age: m.Age, GapEnd: m.GapEnd, Partly: m.Partly, WrongClock: m.WrongClock}
 		}
 		return stripped
 	}

@@ -81,6 +81,7 @@ func (u *Union) Add(c *Coverage) {
 	}
 	for _, m := range c.Gaps {
 		u.nodes.add(m.Node)
+		m.GapEnd = max(m.GapEnd, u.gaps[m.Node].GapEnd)
 		u.gaps[m.Node] = m
 	}
 }

@@ -164,7 +164,9 @@ func TestVolumesOfSilentNodeAreUnchecked(t *testing.T) {
 
 func TestInterruptedVolumesAreUnchecked(t *testing.T) {
 	gap := func(p period.Period) coverage.Coverage {
-		return coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1", Outcome: coverage.NoSamples}}, GapPeriods: period.Set{p}}
+		now := time.Now().Unix()
+		ofAllNodes := period.Of(p, period.Period{From: now - 60, To: now})
+		return coverage.Coverage{Gaps: []coverage.Missing{{Node: "node-1", Outcome: coverage.NoSamples, GapEnd: p.To}}, GapPeriods: ofAllNodes}
 	}
 	loss := func(p period.Period) coverage.Coverage {
 		return coverage.Coverage{Lost: []coverage.Absence{{Node: "node-1", From: p.From, To: p.To}}}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -112,14 +111,14 @@ func (r *run) interruptedVolumes(found *searchResult) (nodes []string) {
 	// The slot of the search counts, and so does the slot before it: a kubelet that has restarted omits the volumes at first.
 	slot := int64(r.Resolution / time.Second)
 	at := found.at.Unix()
-	newest := period.Period{From: at - at%slot - slot, To: at + 1}
-	if len(covered.GapPeriods.Within(newest)) > 0 {
-		for _, m := range covered.Gaps {
+	since := at - at%slot - slot
+	for _, m := range covered.Gaps {
+		if m.GapEnd > since {
 			nodes = append(nodes, m.Node)
 		}
 	}
 	for _, a := range covered.Lost {
-		if a.To > newest.From {
+		if a.To > since {
 			nodes = append(nodes, a.Node)
 		}
 	}

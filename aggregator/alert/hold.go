@@ -40,6 +40,8 @@ type holes struct {
 	expected int
 	// gaps holds the nodes that lack samples at an unknown time in the rule's window.
 	gaps map[string]bool
+	// resumed holds the nodes in gaps whose last gap has only just ended.
+	resumed map[string]bool
 	// kinds lists the kinds that were recently not watched, and the journal's metrics that were unknown.
 	kinds []string
 	// targets holds the targets whose recent scrapes are absent.
@@ -49,13 +51,16 @@ type holes struct {
 
 // holesOf returns the holes of a query at time t.
 func holesOf(c *coverage.Coverage, t time.Time) holes {
-	h := holes{nodes: map[string]bool{}, gaps: map[string]bool{}, targets: map[coverage.Target]bool{}, expected: c.Expected}
+	h := holes{nodes: map[string]bool{}, gaps: map[string]bool{}, resumed: map[string]bool{}, targets: map[coverage.Target]bool{}, expected: c.Expected}
 	since := t.Add(-recent).Unix()
 	for _, m := range slices.Concat(c.Missing, c.Behind) {
 		h.nodes[m.Node] = true
 	}
 	for _, m := range c.Gaps {
 		h.gaps[m.Node] = true
+		if m.GapEnd > t.Add(-current).Unix() {
+			h.resumed[m.Node] = true
+		}
 	}
 	for _, l := range c.Lost {
 		if l.To > since {
@@ -179,6 +184,8 @@ func (h *holdPolicy) held(e *entry) string {
 		return why
 	case node != "" && h.gaps[node] && e.Held != "" && h.at.Sub(e.nodeMissing) < recent:
 		return why // The node is back, but the rule's window is not filled yet.
+	case node != "" && h.resumed[node]:
+		return why // The node has failed and returned since the last evaluation.
 	case len(h.kinds) > 0, !known && h.unlocated && e.Labels.Has(podLabel) && len(h.nodes) > 0:
 		return h.String()
 	case !known && h.widespread() && h.at.Sub(h.outage.grew) < maxHold && (e.Held == "" || h.at.Sub(e.heldSince) < maxHold):
@@ -231,7 +238,7 @@ func (h *holdPolicy) locate(ctx context.Context, evaluator Evaluator, r *tracker
 		}
 	}
 	for key, e := range r.alerts {
-		if e.active() && found[key] == nil && (len(h.nodes) > 0 || e.Held != "") {
+		if e.active() && found[key] == nil && (len(h.nodes)+len(h.resumed) > 0 || e.Held != "") {
 			want(e)
 		}
 	}

@@ -25,6 +25,9 @@ func TestHolding(t *testing.T) {
 			return coverage.Coverage{Expected: 10, Answered: 10, Unwatched: []coverage.Absence{u}}
 		}
 	}
+	gapUntil := func(end time.Time) func(int) coverage.Coverage {
+		return always(coverage.Coverage{Expected: 10, Answered: 10, Gaps: []coverage.Missing{{Node: "a", GapEnd: end.Unix()}}})
+	}
 	uncollected := func(nodes int) func(int) coverage.Coverage {
 		return func(n int) coverage.Coverage {
 			return coverage.Coverage{Expected: nodes, Answered: nodes, Uncollected: []coverage.Absence{{Source: "host", Node: "a", To: minute(n).Unix()}}}
@@ -56,6 +59,8 @@ func TestHolding(t *testing.T) {
 		"a kind is unwatched":        {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 99), want: []string{"A 0-", "A 0-30"}},
 		"an old hole does not count": {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 7), want: []string{"A 0-", "A 0-12"}},
 		"the rule fails":             {series: "node=b", coverage: dead, fail: true, want: []string{"A 0-", "A 0-30"}},
+		"a gap has just ended":       {series: "namespace=n,pod=on-a", coverage: gapUntil(minute(4).Add(time.Second)), want: []string{"A 0-", "A 0-6"}},
+		"a gap has ended earlier":    {series: "namespace=n,pod=on-a", coverage: gapUntil(minute(4)), want: []string{"A 0-", "A 0-5"}},
 		"the node is back with a gap": {series: "node=a", want: []string{"A 0-", "A 0-14"}, coverage: func(n int) coverage.Coverage {
 			if n < 10 {
 				return lacking(10, "a")

@@ -132,7 +132,7 @@ func (r *alertReport) remarks() (lines []string) {
 	}
 	note("Cannot be evaluated", failing)
 	note("Not evaluated yet", waiting)
-	note("Evaluated with incomplete data", partial)
+	note("Evaluated with a warning", partial)
 	return append(lines, r.rules.loadRemarks()...)
 }
 

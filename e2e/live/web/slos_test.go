@@ -68,7 +68,7 @@ func testManySLOs(b *tab, s *story) {
 	defer b.open("about:blank")
 
 	u := visit(b, server.URL+"/#/alerts")
-	b.shows("#coverage", "8,500 of 8,500 rules evaluated, 2,000 with incomplete data")
+	b.shows("#coverage", "8,500 of 8,500 rules evaluated, 2,000 with a warning")
 	b.shows("#alerts ol", "long=1h, short=5m, slo=web-0", "long=6h, short=30m, slo=web-0", markup)
 	b.shows("#alert-history", "long=1h, short=5m, slo=web-0", "shop/cart-0, partly silenced\nlong=6h, short=30m\n")
 	b.shows("#alert-history", "Nothing is known about alerts before")

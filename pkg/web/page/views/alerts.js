@@ -216,7 +216,7 @@ export class AlertsView {
     const parts = [
       `${formatted(evaluated.length)} of ${count(rules.length, 'rule')} evaluated`,
       replaced && `${formatted(replaced)} replaced by twins`,
-      partial && `${formatted(partial)} with incomplete data`,
+      partial && `${formatted(partial)} with a warning`,
       loadErrors && `${count(loadErrors, 'source')} failed to load`,
     ];
     const verdict = evaluated.length + replaced === rules.length ? 'complete' : '';
@@ -279,7 +279,7 @@ export class AlertsView {
       this.footer,
       section('Failed to load', loadErrors.length, failed),
       section('Cannot be evaluated', broken.length, this.rulesByNote(broken, 'broken')),
-      section('Evaluated with incomplete data', partial.length, this.rulesByNote(partial, 'partial')),
+      section('Evaluated with a warning', partial.length, this.rulesByNote(partial, 'partial')),
       this.details('rules', `All ${count(rules.length, 'rule')}`, () =>
         this.list('all', rules, rule => this.rule(rule, 'all'), firstRules),
       ),

@@ -81,8 +81,11 @@ func (s *checkedSelector) check(ctx context.Context, c Catalogue, at time.Time) 
 	s.finish(found, err, at)
 }
 
-// isUrgent reports whether a step has found no series for a new selector. Its author is probably waiting for the outcome.
-func (s *checkedSelector) isUrgent() bool { return s.progress != nil && s.pause < maxHintPause }
+// isUrgent reports whether a step has found no series for a new selector without a hint. Its author is probably waiting for the outcome.
+func (s *checkedSelector) isUrgent() bool {
+	isNew := s.pause < maxHintPause
+	return isNew && s.progress != nil && s.found.Hint == ""
+}
 
 // finish updates the hint and the time of the next check. A check that fails keeps the hint.
 func (s *checkedSelector) finish(found mismatch.Finding, err error, at time.Time) {

@@ -111,6 +111,17 @@ func TestBackfillChecksNoSelectorsInThePast(t *testing.T) {
 	})
 }
 
+func TestHintIsConfirmedOnlyInTheBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		evaluator := allMistaken{constant(), new(atomic.Int64)}
+		start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`}), Evaluator: evaluator}, new(inbox))
+		after(10)
+		if got := evaluator.checks.Load(); got != 1 {
+			t.Errorf("got %d whole checks, want 1", got)
+		}
+	})
+}
+
 func TestEditOfAnotherRuleKeepsTheHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})

@@ -57,6 +57,8 @@ type Config struct {
 	API API
 	// Custom provides custom.metrics.k8s.io. It may be nil.
 	Custom provider.CustomMetricsProvider
+	// External provides external.metrics.k8s.io. It may be nil.
+	External provider.ExternalMetricsProvider
 	// History is Rollcall's own routes. It may be nil.
 	History *History
 	// Audit selects the requests to log. If it is nil, none are logged.
@@ -156,7 +158,7 @@ func (s *Server) build(cas *trusted) (*server.GenericAPIServer, error) {
 	s.cfg.Audit.apply(cfg)
 	chain := cfg.BuildHandlerChainFunc
 	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler { return obs.GuardHandler(chain(h, c), s.log) }
-	api, err := newWithCustom(cfg, s.cfg.Custom)
+	api, err := newWithProviders(cfg, s.cfg.Custom, s.cfg.External)
 	if err != nil || len(groups) == 0 {
 		return api, err
 	}

@@ -151,6 +151,9 @@ func (c *cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if of != nil && of.Group == "custom.metrics.k8s.io" {
 			review.Status.Allowed = review.Spec.User == "autoscaler" || slices.Contains(c.grants[review.Spec.User], of.Subresource+"/"+of.Namespace)
 		}
+		if of != nil && of.Group == "external.metrics.k8s.io" && of.Verb == "list" {
+			review.Status.Allowed = review.Spec.User == "autoscaler" || slices.Contains(c.grants[review.Spec.User], of.Resource+"/"+of.Namespace)
+		}
 		answer(w, http.StatusCreated, &review)
 	default:
 		http.NotFound(w, r)

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
 	custom "k8s.io/metrics/pkg/apis/custom_metrics"
+	external "k8s.io/metrics/pkg/apis/external_metrics"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -68,11 +69,12 @@ type everywhere struct{ authorizer.Authorizer }
 // Authorize implements [authorizer.Authorizer].
 func (e everywhere) Authorize(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 	isCustom := a.GetAPIGroup() == custom.GroupName
+	isExternal := a.GetAPIGroup() == external.GroupName
 	if (a.GetVerb() == "list" || isCustom) && a.GetNamespace() != "" {
 		wider := authorizer.AttributesRecord{
 			User: a.GetUser(), Verb: a.GetVerb(), APIGroup: a.GetAPIGroup(), APIVersion: a.GetAPIVersion(), Resource: a.GetResource(), ResourceRequest: true,
 		}
-		if isCustom { // Each metric is a subresource.
+		if isCustom || isExternal { // Each custom metric is a subresource, and each external metric a resource.
 			wider.Resource = "*"
 		}
 		decision, reason, err := e.Authorizer.Authorize(ctx, wider)

@@ -22,6 +22,8 @@ const (
 
 	apiServiceCustomV1beta1 = "v1beta1.custom.metrics.k8s.io"
 	apiServiceCustomV1beta2 = "v1beta2.custom.metrics.k8s.io"
+
+	apiServiceExternalV1beta1 = "v1beta1.external.metrics.k8s.io"
 )
 
 // An apiGroup is an API group that aggregators serve.

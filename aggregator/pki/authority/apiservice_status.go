@@ -31,34 +31,43 @@ type RegistrationStatus struct {
 	// without [RegistrationConfig.Custom].
 	CustomV1beta1 *RegistrationStatus `json:"customV1beta1,omitempty"`
 	CustomV1beta2 *RegistrationStatus `json:"customV1beta2,omitempty"`
+	// ExternalV1beta1 is the state of external.metrics.k8s.io. It is nil without [RegistrationConfig.External].
+	ExternalV1beta1 *RegistrationStatus `json:"externalV1beta1,omitempty"`
 }
 
 // Status returns the state of metrics.k8s.io/v1beta1, with those of the other APIServices in
 // it. The problems of all are at the top level. It sends no request.
 func (r *Registration) Status() RegistrationStatus {
-	s, v1, problems := groupStatus(r.v1beta1, r.v1)
-	s.V1 = v1
-	s.Problems = problems
-	if r.cfg.Custom {
-		s.CustomV1beta1, s.CustomV1beta2, problems = groupStatus(r.customV1beta1, r.customV1beta2)
-		s.Problems = append(s.Problems, problems...)
-	}
+	resource, resourceProblems := groupStatus(r.resource)
+	custom, customProblems := groupStatus(r.custom)
+	external, externalProblems := groupStatus(r.external)
+
+	s := resource[apiServiceV1beta1]
+	s.V1 = resource[apiServiceV1]
+	s.CustomV1beta1 = custom[apiServiceCustomV1beta1]
+	s.CustomV1beta2 = custom[apiServiceCustomV1beta2]
+	s.ExternalV1beta1 = external[apiServiceExternalV1beta1]
+	s.Problems = slices.Concat(resourceProblems, customProblems, externalProblems)
 	return *s
 }
 
-// groupStatus returns the states of two versions of one group, and their problems separately.
-func groupStatus(older, newer *apiService) (ofOlder, ofNewer *RegistrationStatus, problems []string) {
-	a := older.status()
-	b := newer.status()
-	problems = slices.Concat(a.Problems, b.Problems)
-	a.Problems = nil
-	b.Problems = nil
-	bothRegistered := a.Service != "" && b.Service != ""
-	if bothRegistered && a.Ours != b.Ours {
-		problems = append(problems, fmt.Sprintf("APIService %s names %s, but %s names %s. Name the same Service in both.",
-			older.name, a.Service, newer.name, b.Service))
+// groupStatus returns the states of one group's APIServices by name, and their problems separately.
+func groupStatus(versions []*apiService) (states map[string]*RegistrationStatus, problems []string) {
+	states = map[string]*RegistrationStatus{}
+	for _, version := range versions {
+		s := version.status()
+		problems = append(problems, s.Problems...)
+		s.Problems = nil
+		states[version.name] = &s
+
+		oldest := states[versions[0].name]
+		bothRegistered := oldest.Service != "" && s.Service != ""
+		if bothRegistered && oldest.Ours != s.Ours {
+			problems = append(problems, fmt.Sprintf("APIService %s names %s, but %s names %s. Name the same Service in both.",
+				versions[0].name, oldest.Service, version.name, s.Service))
+		}
 	}
-	return &a, &b, problems
+	return states, problems
 }
 
 func (r *apiService) status() RegistrationStatus {

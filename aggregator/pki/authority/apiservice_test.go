@@ -207,6 +207,7 @@ func registered(t *testing.T, s *apiServices, k *Keeper, log *slog.Logger) *Regi
 func registeredIn(t *testing.T, n *namespaces, s allVersions, k *Keeper, log *slog.Logger) *Registration {
 	cfg := RegistrationConfig{APIServices: s, Namespaces: n, Namespace: "rollcall", Service: "rollcall-metrics-api"}
 	cfg.Custom = s.customV1beta1 != nil
+	cfg.External = s.external != nil
 	r := NewRegistration(cfg, k, watcher.NewMetrics(prometheus.NewRegistry()), log)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -12,8 +12,8 @@
 // years. The anchor cross-signs the yearly CA, so one chain serves both. The anchor has its own keys in the Secret and
 // the ConfigMap, which earlier releases neither read nor remove.
 //
-// A [Registration] also copies the CA certificates to each APIService of metrics.k8s.io and
-// custom.metrics.k8s.io that points to the aggregators. A [Rotation] replaces the gossip key.
+// A [Registration] also copies the CA certificates to each APIService of the metrics APIs that
+// points to the aggregators. A [Rotation] replaces the gossip key.
 //
 // Every aggregator runs a [Keeper], which creates missing keys and replaces CAs before they
 // expire. There is no leader: if two updates conflict, the loser reads the object again.

@@ -3,6 +3,7 @@ package authority
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +23,7 @@ type APIServices interface {
 	Delete(ctx context.Context, name string, opts meta.DeleteOptions) error
 }
 
-// A RegistrationConfig configures a [Registration]. All fields but Custom are required.
+// A RegistrationConfig configures a [Registration]. All fields but Custom and External are required.
 type RegistrationConfig struct {
 	// APIServices and Namespaces are clients of the API server. They must not have a
 	// timeout, which would end watches.
@@ -32,8 +33,8 @@ type RegistrationConfig struct {
 	// Namespace and Service name the Service through which the API server reaches the
 	// aggregators.
 	Namespace, Service string
-	// Custom adds the APIServices of custom.metrics.k8s.io to those of metrics.k8s.io.
-	Custom bool
+	// Custom and External add the APIServices of custom.metrics.k8s.io and external.metrics.k8s.io.
+	Custom, External bool
 }
 
 // A Registration makes the API server trust the aggregators for the metrics APIs. It copies
@@ -47,8 +48,8 @@ type RegistrationConfig struct {
 // Every aggregator runs a Registration. One with outdated CAs does not revert the updates of
 // the others. It is safe for concurrent use.
 type Registration struct {
-	v1beta1, v1                  *apiService
-	customV1beta1, customV1beta2 *apiService // nil without cfg.Custom
+	// The APIServices of each group, with the oldest version first. A group that is not served has none.
+	resource, custom, external []*apiService
 
 	cfg       RegistrationConfig
 	namespace *watcher.Watcher
@@ -71,28 +72,26 @@ func NewRegistration(cfg RegistrationConfig, keeper *Keeper, metrics *watcher.Me
 	}
 	resource := apiGroup{name: "metrics.k8s.io", component: "metrics-api"}
 	r := &Registration{
-		v1beta1:   named(apiServiceV1beta1, resource, false),
-		v1:        named(apiServiceV1, resource, true),
+		resource:  []*apiService{named(apiServiceV1beta1, resource, false), named(apiServiceV1, resource, true)},
 		cfg:       cfg,
 		namespace: watcher.New("namespaces", impact, log, metrics),
 	}
 	if cfg.Custom {
 		custom := apiGroup{name: "custom.metrics.k8s.io", component: "custom-metrics"}
-		r.customV1beta1 = named(apiServiceCustomV1beta1, custom, false)
-		r.customV1beta2 = named(apiServiceCustomV1beta2, custom, false)
+		r.custom = []*apiService{named(apiServiceCustomV1beta1, custom, false), named(apiServiceCustomV1beta2, custom, false)}
+	}
+	if cfg.External {
+		external := apiGroup{name: "external.metrics.k8s.io", component: "external-metrics"}
+		r.external = []*apiService{named(apiServiceExternalV1beta1, external, false)}
 	}
 	return r
 }
 
 // Run watches the APIServices and updates them as needed, until ctx ends.
 func (r *Registration) Run(ctx context.Context) {
-	services := []*apiService{r.v1beta1, r.v1}
-	if r.cfg.Custom {
-		services = append(services, r.customV1beta1, r.customV1beta2)
-	}
 	var wg sync.WaitGroup
 	deleting := make(chan struct{}) // closed when the namespace's deletion starts, which is irreversible
-	for _, s := range services {
+	for _, s := range slices.Concat(r.resource, r.custom, r.external) {
 		wg.Go(func() {
 			watcher.RunOne(ctx, s.watcher, watcher.Source[*registration.APIServiceList]{Client: s.services, Optional: s.optional}, s.name, s.setObject)
 		})

@@ -16,9 +16,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
-// allVersions passes each request to the APIService that it names. Those of custom metrics
-// are nil if they must not be requested.
-type allVersions struct{ v1beta1, v1, customV1beta1, customV1beta2 *apiServices }
+// allVersions passes each request to the APIService that it names. The APIServices of custom and
+// external metrics are nil if they must not be requested.
+type allVersions struct{ v1beta1, v1, customV1beta1, customV1beta2, external *apiServices }
 
 // newBothVersions returns the versions of metrics.k8s.io.
 func newBothVersions(t *testing.T) allVersions {
@@ -33,6 +33,13 @@ func newBothGroups(t *testing.T) allVersions {
 	return s
 }
 
+// newWithExternal returns the versions of metrics.k8s.io and external.metrics.k8s.io.
+func newWithExternal(t *testing.T) allVersions {
+	s := newBothVersions(t)
+	s.external = &apiServices{t: t, name: apiServiceExternalV1beta1}
+	return s
+}
+
 func (b allVersions) of(nameOrSelector string) *apiServices {
 	switch strings.TrimPrefix(nameOrSelector, "metadata.name=") {
 	case apiServiceV1:
@@ -41,6 +48,8 @@ func (b allVersions) of(nameOrSelector string) *apiServices {
 		return b.customV1beta1
 	case apiServiceCustomV1beta2:
 		return b.customV1beta2
+	case apiServiceExternalV1beta1:
+		return b.external
 	}
 	return b.v1beta1
 }
@@ -168,6 +177,53 @@ func TestRegistrationOfCustomMetricsWithoutRights(t *testing.T) {
 		r := registeredIn(t, newNamespaces(t), s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
 		problems := r.Status().Problems
 		if len(problems) != 1 || !strings.Contains(problems[0], "the component custom-metrics") {
+			t.Errorf("problems %q, want one that names the component", problems)
+		}
+	})
+}
+
+func keda(o *registration.APIService) {
+	o.Spec.Service = &registration.ServiceReference{Namespace: "keda", Name: "keda-metrics-apiserver"}
+	o.Spec.CABundle = []byte("KEDA's CA")
+}
+
+func TestRegistrationOfExternalMetrics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		objects := newStore()
+		s := newWithExternal(t)
+		r := registeredIn(t, newNamespaces(t), s, looked(t, objects, "aggregator-1"), slog.New(slog.DiscardHandler))
+		check := func(want string) {
+			t.Helper()
+			synctest.Wait()
+			got := r.Status()
+			if !strings.Contains(got.ExternalV1beta1.Summary, want) || len(got.Problems) > 0 {
+				t.Errorf("got %q with the problems %q, want %q in it", got.ExternalV1beta1.Summary, got.Problems, want)
+			}
+		}
+		check("there is no APIService v1beta1.external.metrics.k8s.io. The component external-metrics")
+		if got := r.Status().CustomV1beta1; got != nil {
+			t.Errorf("custom metrics have the status %+v", got)
+		}
+
+		s.external.change(keda)
+		check("routes external.metrics.k8s.io to keda/keda-metrics-apiserver")
+		if s.external.count() != 0 {
+			t.Error("KEDA's APIService was updated")
+		}
+
+		s.external.change(availableRollcall)
+		checkTrusted(t, s.external, objects.bundle())
+		check("routes external.metrics.k8s.io to this fleet, and trusts")
+	})
+}
+
+func TestRegistrationOfExternalMetricsWithoutRights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newWithExternal(t)
+		s.external.denied = true
+		r := registeredIn(t, newNamespaces(t), s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
+		problems := r.Status().Problems
+		if len(problems) != 1 || !strings.Contains(problems[0], "the component external-metrics") {
 			t.Errorf("problems %q, want one that names the component", problems)
 		}
 	})

@@ -135,3 +135,28 @@ func TestWithdrawalOfCustomMetrics(t *testing.T) {
 		}
 	})
 }
+
+func TestWithdrawalOfExternalMetrics(t *testing.T) {
+	for name, tt := range map[string]struct {
+		provider func(*registration.APIService)
+		remains  bool
+	}{
+		"ours":   {rollcall, false},
+		"KEDA's": {keda, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newWithExternal(t)
+				s.external.change(tt.provider)
+				n := newNamespaces(t)
+				registeredIn(t, n, s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
+				n.delete()
+				time.Sleep(withdrawAfter + withdrawEvery)
+				synctest.Wait()
+				if remains := s.external.spec().Service != nil; remains != tt.remains {
+					t.Errorf("the APIService remains: %t", remains)
+				}
+			})
+		})
+	}
+}

@@ -31,9 +31,9 @@ type Config struct {
 	watchPods, authenticate, resourceMetrics bool
 	recordStates                             bool
 
-	// customMetrics implies resourceMetrics.
-	customMetrics bool
-	customWindow  time.Duration
+	// customMetrics and externalMetrics imply resourceMetrics. customWindow applies to both.
+	customMetrics, externalMetrics bool
+	customWindow                   time.Duration
 
 	// The settings of the authenticated port.
 	listen, service, auditPolicy, certDir string
@@ -53,7 +53,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.authenticate, "authenticated-api", false, "serve /api/v1, PromQL and the page at --resource-listen, where the cluster authenticates and authorizes callers")
 	fs.BoolVar(&c.resourceMetrics, "resource-metrics", false, "serve metrics.k8s.io, for kubectl top and autoscalers; implies --watch-pods and --authenticated-api; needs --expected-nodes=kubernetes")
 	fs.BoolVar(&c.customMetrics, "custom-metrics", false, "serve custom.metrics.k8s.io, for autoscalers; implies --resource-metrics; needs --scrape")
-	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io; it should hold four scrapes")
+	fs.BoolVar(&c.externalMetrics, "external-metrics", false, "serve external.metrics.k8s.io, for autoscalers; implies --resource-metrics; needs --scrape")
+	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io and external.metrics.k8s.io; it should hold four scrapes")
 	fs.StringVar(&c.listen, "resource-listen", ":8443", "address of the authenticated port (TLS), which also serves metrics.k8s.io")
 	fs.StringVar(&c.service, "resource-service", "rollcall-metrics-api", "name of the Service in front of --resource-listen")
 	fs.StringVar(&c.certDir, "resource-cert-dir", "", "directory with tls.crt and tls.key, which --resource-listen serves for every name but SERVICE.NAMESPACE.svc; reloaded when they change")
@@ -73,7 +74,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 // Validate implements [app.Cluster].
 func (c *Config) Validate(a *app.Config) error {
 	a.StatesOff = !c.recordStates
-	c.resourceMetrics = c.resourceMetrics || c.customMetrics
+	c.resourceMetrics = c.resourceMetrics || c.servesScrapedMetrics()
 	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.validateCertDir(), c.agentless.validate())
 }
 
@@ -86,10 +87,12 @@ func (c *Config) validateCertDir() error {
 
 func (c *Config) validateCustom(a *app.Config) error {
 	switch {
-	case !c.customMetrics:
+	case !c.servesScrapedMetrics():
 		return nil
-	case !a.Scrape.Enabled:
+	case c.customMetrics && !a.Scrape.Enabled:
 		return errors.New("--custom-metrics needs --scrape")
+	case c.externalMetrics && !a.Scrape.Enabled:
+		return errors.New("--external-metrics needs --scrape")
 	case c.customWindow < custommetrics.MinWindow || c.customWindow > custommetrics.MaxWindow:
 		return fmt.Errorf("--custom-metrics-window %v is not between %v and %v", c.customWindow, custommetrics.MinWindow, custommetrics.MaxWindow)
 	}
@@ -139,6 +142,9 @@ func (c *Config) requireNamespace(by string) error {
 }
 
 func (c *Config) servesPort() bool { return c.authenticate || c.resourceMetrics }
+
+// servesScrapedMetrics reports whether autoscalers can read scraped series, as custom or as external metrics.
+func (c *Config) servesScrapedMetrics() bool { return c.customMetrics || c.externalMetrics }
 
 // serviceName returns the name that the API server verifies at the authenticated port.
 func (c *Config) serviceName() string { return c.service + "." + c.namespace + ".svc" }

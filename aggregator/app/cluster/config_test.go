@@ -46,6 +46,34 @@ func TestFlagsOfAuthority(t *testing.T) {
 	}
 }
 
+func TestFlagsOfAutoscaling(t *testing.T) {
+	const kubernetes = "--name aggregator-1 --gossip-advertise 127.0.0.1 --authority --expected-nodes kubernetes --own-namespace rollcall "
+	for args, want := range map[string]string{
+		"--scrape --custom-metrics":                    "",
+		"--scrape --external-metrics":                  "",
+		"--scrape --custom-metrics --external-metrics": "",
+
+		"--custom-metrics":   "--custom-metrics needs --scrape",
+		"--external-metrics": "--external-metrics needs --scrape",
+
+		"--scrape --external-metrics --custom-metrics-window 1s": "--custom-metrics-window 1s is not between",
+	} {
+		t.Run(args, func(t *testing.T) {
+			flags := new(Config)
+			c := cli.Command{Name: "rollcall-aggregator", Config: &app.Config{Cluster: flags}, Run: func(context.Context, *slog.Logger) error { return nil }}
+			var stderr strings.Builder
+			code := c.Exec(t.Context(), strings.Fields(kubernetes+args), io.Discard, &stderr)
+			accepted := code == 0
+			if accepted != (want == "") || !strings.Contains(stderr.String(), want) {
+				t.Errorf("exit code %d, want %q in %s", code, want, &stderr)
+			}
+			if !flags.resourceMetrics {
+				t.Error("--resource-metrics is not implied")
+			}
+		})
+	}
+}
+
 // Outside of a cluster, what needs one says so.
 func TestNoCluster(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")

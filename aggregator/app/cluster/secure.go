@@ -57,16 +57,22 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 		if c.keeper != nil {
 			registration = authority.NewRegistration(authority.RegistrationConfig{
 				APIServices: c.kube.services.APIServices(), Namespaces: c.kube.CoreV1().Namespaces(), Namespace: flags.namespace, Service: flags.service,
-				Custom: flags.customMetrics,
+				Custom: flags.customMetrics, External: flags.externalMetrics,
 			}, c.keeper, c.watches, env.Log)
 			s.Work = append(s.Work, registration.Run)
 		}
 	}
 
-	if flags.customMetrics {
-		cfg.Custom = custommetrics.New(custommetrics.Config{
+	if flags.servesScrapedMetrics() {
+		provider := custommetrics.New(custommetrics.Config{
 			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Pods: c.pods,
 		})
+		if flags.customMetrics {
+			cfg.Custom = provider
+		}
+		if flags.externalMetrics {
+			cfg.External = provider
+		}
 	}
 
 	server := secure.New(cfg, env.Log)

@@ -121,13 +121,14 @@ var switches = map[string]string{
 
 	"alerts-prometheus-rules": "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules, prometheusRules: true}",
 	"custom-metrics":          "customMetrics: {enabled: true, apiService: {takeOver: true}}",
+	"external-metrics":        "externalMetrics: {enabled: true, apiService: {takeOver: true}}",
 	"own-certificate":         "metricsApi: {enabled: true, apiService: {create: false}, tlsSecret: rollcall-serving-certificate}",
 }
 
 // withPrerequisites returns a component, after those that must be listed before it.
 func withPrerequisites(component string) string {
 	switch component {
-	case "custom-metrics":
+	case "custom-metrics", "external-metrics":
 		return "metrics-api-standby scrape " + component
 	case "own-certificate":
 		return "metrics-api-standby " + component
@@ -229,6 +230,7 @@ aggregator:
   service: {annotations: {i: j}}
 metricsApi: {enabled: true, port: 10443, tlsSecret: my-serving-certificate, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
 customMetrics: {enabled: true, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
+externalMetrics: {enabled: true, apiService: {annotations: {v: w}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
 httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api], allowedCIDRs: [10.0.0.0/28]}
@@ -276,6 +278,8 @@ var alone = map[string]string{
 	"metricsApi.apiService.create": "",
 	// TestCustomMetricsTakeOver_Slow has its effect.
 	"customMetrics.apiService.create": "",
+	// TestExternalMetricsTakeOver_Slow has its effect.
+	"externalMetrics.apiService.create": "",
 }
 
 // required are the values without which the chart rejects everything.

@@ -101,7 +101,7 @@ func TestConform_Slow(t *testing.T) {
 	}
 	values := maps.Clone(switches)
 	values["everything"] = everything
-	values["guard"] = "{metricsApi: {enabled: true}, customMetrics: {enabled: true}}"
+	values["guard"] = "{metricsApi: {enabled: true}, customMetrics: {enabled: true}, externalMetrics: {enabled: true}}"
 	var files []string
 	for name, values := range values {
 		out, err := helm(t, values)

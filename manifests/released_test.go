@@ -120,13 +120,15 @@ func testReleasedDefaults(t *testing.T, c releasedChart) {
 		"scrape: {enabled: true}", "{scrape: {enabled: true}, retention: 14d, agent: {resources: {limits: {memory: 1Gi}}}}",
 		"customMetrics: {enabled: true}", "customMetrics: {enabled: true, apiService: {takeOver: true}}",
 		"customMetrics: {enabled: true, apiService: {create: false}}",
+		"externalMetrics: {enabled: true}", "externalMetrics: {enabled: true, apiService: {takeOver: true}}",
+		"externalMetrics: {enabled: true, apiService: {create: false}}",
 	} {
 		out, err := render(t, chart, values)
 		if err != nil {
 			t.Fatal(err)
 		}
 		got, want := parse(t, out), rendered(t, values)
-		for _, key := range []string{agents, aggregators, statesRole, guard, apiService, customGuard, customV1beta1, customV1beta2} {
+		for _, key := range []string{agents, aggregators, statesRole, guard, apiService, customGuard, customV1beta1, customV1beta2, externalGuard, externalV1beta1} {
 			if !reflect.DeepEqual(got[key], want[key]) {
 				t.Errorf("%q: %s is\n%s\nwant\n%s", values, key, text(t, got[key]), text(t, want[key]))
 			}

@@ -310,7 +310,7 @@ customMetrics: &customMetrics
   # register metrics.k8s.io.
   enabled: false
   # The period over which the rate of a counter is computed, from 30s to 10m. It should hold
-  # four scrapes.
+  # four scrapes. It also applies to externalMetrics.
   window: 2m
   apiService:
     # Register the APIServices of v1beta2 and v1beta1. With false, aggregators serve the API, but the
@@ -322,9 +322,25 @@ customMetrics: &customMetrics
     # Annotations of the APIServices.
     annotations: {}
 
+# external.metrics.k8s.io, for autoscaling on metrics such as a queue's length. Only one provider
+# can serve it, so leave it off if you use KEDA. See docs/autoscaling.md.
+externalMetrics: &externalMetrics
+  # Serve external.metrics.k8s.io. This turns on scraping and opens metricsApi.port. It registers
+  # no other API.
+  enabled: false
+  apiService:
+    # Register the APIService. With false, aggregators serve the API, but the API server keeps
+    # using its current provider.
+    create: true
+    # Apply the APIService even if it names another Service, such as that of prometheus-adapter.
+    # With helm template, false protects it only if the guard is applied first.
+    takeOver: false
+    # Annotations of the APIService.
+    annotations: {}
+
 # An Ingress for the page and the API, which require a Kubernetes token. See docs/ingress.md.
 ingress: &ingress
-  # Create the Ingress. It needs metricsApi or customMetrics.
+  # Create the Ingress. It needs metricsApi, customMetrics or externalMetrics.
   enabled: false
   # The host name, such as rollcall.example.com.
   host: ""
@@ -340,7 +356,7 @@ ingress: &ingress
 
 # The same with the Gateway API, version 1.4 or later. See docs/ingress.md.
 httpRoute: &httpRoute
-  # Create an HTTPRoute and a BackendTLSPolicy. They need metricsApi or customMetrics.
+  # Create an HTTPRoute and a BackendTLSPolicy. They need metricsApi, customMetrics or externalMetrics.
   enabled: false
   # The host name, such as rollcall.example.com.
   host: ""
@@ -471,6 +487,7 @@ defaults:
   aggregator: *aggregator
   metricsApi: *metricsApi
   customMetrics: *customMetrics
+  externalMetrics: *externalMetrics
   ingress: *ingress
   httpRoute: *httpRoute
   dashboard: *dashboard

@@ -14,6 +14,20 @@ customMetrics:
   guard: rollcall-custom-metrics-guard
   manual: docs/autoscaling.md
   switch: Remove it first, as in docs/autoscaling.md
+externalMetrics:
+  group: external.metrics.k8s.io
+  versions: [v1beta1]
+  guard: rollcall-external-metrics-guard
+  manual: docs/autoscaling.md
+  switch: Remove its provider first, as in docs/autoscaling.md
+  advice: Only one provider can serve this API. KEDA can query Rollcall without externalMetrics.enabled.
+{{- end }}
+
+{{/*
+The Service of an APIService, as NAMESPACE/NAME.
+*/}}
+{{- define "rollcall.serviceOf" -}}
+{{ dig "spec" "service" "namespace" "?" . }}/{{ dig "spec" "service" "name" "?" . }}
 {{- end }}
 
 {{/*

@@ -36,6 +36,9 @@
 {{- if not $v.customMetrics.enabled }}
   {{- $off = append $off (list "autoscaling on custom metrics" "customMetrics.enabled=true (if you have no prometheus-adapter)") }}
 {{- end }}
+{{- if not $v.externalMetrics.enabled }}
+  {{- $off = append $off (list "autoscaling on external metrics" "externalMetrics.enabled=true (if you have no KEDA or adapter)") }}
+{{- end }}
 {{- if le (include "rollcall.retentionHours" . | int) 24 }}
   {{- $off = append $off (list "more than a day of history" "retention=14d") }}
 {{- end }}

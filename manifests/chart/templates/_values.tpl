@@ -37,17 +37,18 @@ lacked are missing too, so templates must accept nil for every key.
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
-{{- range list "agentless" "scrape" "customMetrics" "ingress" "httpRoute" }}
+{{- range list "agentless" "scrape" "customMetrics" "externalMetrics" "ingress" "httpRoute" }}
   {{- $_ := set $.Values . (get $.Values . | default dict) }}
 {{- end }}
-{{- $custom := .Values.customMetrics }}
-{{- $_ := set $custom "apiService" ($custom.apiService | default dict) }}
-{{- if kindIs "invalid" $custom.apiService.create }}
-  {{- $_ := set $custom.apiService "create" true }}
-{{- end }}
-{{- /* Custom metrics are scraped series. */}}
-{{- if $custom.enabled }}
-  {{- $_ := set .Values.scrape "enabled" true }}
+{{- range $section := list .Values.customMetrics .Values.externalMetrics }}
+  {{- $_ := set $section "apiService" ($section.apiService | default dict) }}
+  {{- if kindIs "invalid" $section.apiService.create }}
+    {{- $_ := set $section.apiService "create" true }}
+  {{- end }}
+  {{- /* Custom and external metrics are scraped series. */}}
+  {{- if $section.enabled }}
+    {{- $_ := set $.Values.scrape "enabled" true }}
+  {{- end }}
 {{- end }}
 {{- /* Each source of rules and each destination turns alerts on. */}}
 {{- $alerts := .Values.alerts | default dict }}
@@ -65,8 +66,8 @@ lacked are missing too, so templates must accept nil for every key.
 {{- end }}
 
 {{/*
-"true" if aggregators open the authenticated port, which serves both metrics APIs.
+"true" if aggregators open the authenticated port, which serves all metrics APIs.
 */}}
 {{- define "rollcall.authenticatedPort" -}}
-{{- if or .Values.metricsApi.enabled .Values.customMetrics.enabled }}true{{ end }}
+{{- if or .Values.metricsApi.enabled .Values.customMetrics.enabled .Values.externalMetrics.enabled }}true{{ end }}
 {{- end }}

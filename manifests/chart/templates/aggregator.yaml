@@ -148,6 +148,11 @@ spec:
         {{- end }}
         {{- if .Values.customMetrics.enabled }}
         - --custom-metrics
+        {{- end }}
+        {{- if .Values.externalMetrics.enabled }}
+        - --external-metrics
+        {{- end }}
+        {{- if or .Values.customMetrics.enabled .Values.externalMetrics.enabled }}
         {{- if ne (.Values.customMetrics.window | default "2m") "2m" }}
         - --custom-metrics-window={{ .Values.customMetrics.window }}
         {{- end }}

@@ -25,7 +25,7 @@ v1beta1, as prometheus-adapter does, and the guard cannot detect that.
 {{- range $version := $api.versions }}
 {{- $name := printf "%s.%s" $version $api.group }}
 {{- $live := lookup "apiregistration.k8s.io/v1" "APIService" "" $name }}
-{{- $service := printf "%s/%s" (dig "spec" "service" "namespace" "?" $live) (dig "spec" "service" "name" "?" $live) }}
+{{- $service := include "rollcall.serviceOf" $live }}
 {{- $ours := eq $service (printf "%s/rollcall-metrics-api" $.Release.Namespace) }}
 {{- $allowed := or $values.takeOver $ours }}
 {{- /* A version that is registered already moves with v1beta1. */}}
@@ -36,7 +36,7 @@ v1beta1, as prometheus-adapter does, and the guard cannot detect that.
 APIService %s names %s, and the chart does not replace it.
 Set %s.apiService.create=false to run Rollcall beside it.
 To switch, see %s.
-` $name $service $key $api.manual) }}
+%s` $name $service $key $api.manual (get $api "advice")) }}
 {{- end }}
 {{- if and $live (not $ours) $.Release.IsUpgrade (hasPrefix "v3." $.Capabilities.HelmVersion.Version) }}
 {{- fail (printf `

@@ -13,6 +13,10 @@ rules:
   resources: [apiservices]
   resourceNames: [v1beta1.custom.metrics.k8s.io, v1beta2.custom.metrics.k8s.io]
   verbs: [list, watch, update, delete]
+# Aggregators serve a partial sum only if it reaches the autoscaler's target.
+- apiGroups: [autoscaling]
+  resources: [horizontalpodautoscalers]
+  verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

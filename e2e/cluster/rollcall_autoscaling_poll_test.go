@@ -13,7 +13,7 @@ import (
 // pollSteadyPod requests the rate of a pod whose load never changes, and fails the test if it is wrong. stop returns the numbers
 // of the responses, and may be called again.
 func (m *market) pollSteadyPod() (stop func() (served, refused int)) {
-	steady := scaler{"misspelt", "/pods/*/web_requests?labelSelector=app%3Dmisspelt&metricLabelSelector=handler%3Dcheckout"}
+	steady := scaler{"misspelt", marketAPI + "/pods/*/web_requests?labelSelector=app%3Dmisspelt&metricLabelSelector=handler%3Dcheckout"}
 	m.eventually("the steady pod has a rate", func(ctx context.Context) error {
 		_, err := m.fetch(ctx, steady)
 		return err

@@ -22,6 +22,11 @@ const (
 	marketNamespace = "market"
 	customGroup     = "custom.metrics.k8s.io"
 	marketAPI       = "/apis/" + customGroup + "/v1beta2/namespaces/" + marketNamespace
+
+	externalGroup     = "external.metrics.k8s.io"
+	externalAPI       = "/apis/" + externalGroup + "/v1beta1"
+	marketExternalAPI = externalAPI + "/namespaces/" + marketNamespace
+
 	// customWindow holds four scrapes. The recording rule has the same window.
 	customWindow = time.Minute
 
@@ -37,33 +42,44 @@ const (
 // A scaler is an autoscaler and the Deployment of the same name.
 type scaler struct {
 	name string
-	// request is what the controller requests below marketAPI.
+	// request is the path and the query that the controller requests.
 	request string
 }
 
 func podScalers() []scaler {
 	return []scaler{
-		{"counter", "/pods/*/web_requests?labelSelector=app%3Dcounter&metricLabelSelector=handler%3Dcheckout"},
-		{"gauge", "/pods/*/web_queue_length?labelSelector=app%3Dgauge"},
-		{"quantile", "/pods/*/pod:web_request_duration_seconds:p50?labelSelector=app%3Dquantile"},
+		{"counter", marketAPI + "/pods/*/web_requests?labelSelector=app%3Dcounter&metricLabelSelector=handler%3Dcheckout"},
+		{"gauge", marketAPI + "/pods/*/web_queue_length?labelSelector=app%3Dgauge"},
+		{"quantile", marketAPI + "/pods/*/pod:web_request_duration_seconds:p50?labelSelector=app%3Dquantile"},
 	}
 }
 
 func objectScaler() scaler {
-	return scaler{"object", "/services/front/web_requests_per_second?metricLabelSelector=handler%3Dcheckout"}
+	return scaler{"object", marketAPI + "/services/front/web_requests_per_second?metricLabelSelector=handler%3Dcheckout"}
 }
 
+// workerScaler reads the length of the queue that the Deployment broker exports.
+func workerScaler() scaler {
+	return scaler{"worker", marketExternalAPI + "/web_queue_length?labelSelector=queue%3Dorders"}
+}
+
+// overloadedScaler reads the rate of a Service with at least two pods.
+func overloadedScaler() scaler {
+	return scaler{"overloaded", marketAPI + "/services/overloaded/web_requests_per_second?metricLabelSelector=handler%3Dcheckout"}
+}
+
+// allScalers returns the scalers whose loads change together.
 func allScalers() []scaler { return append(podScalers(), objectScaler()) }
 
-// A market has Deployments that the real controller scales on custom metrics. Their pods and the aggregators run on
-// the first node.
+// A market has Deployments that the real controller scales on custom and external metrics. Their pods and the
+// aggregators run on the first node.
 type market struct {
 	*usage
-	// firstPods has the original pod of each scaler. Only these pods get a high load.
+	// firstPods has an original pod of each Deployment. The pods that autoscalers add never get a high load.
 	firstPods map[string]corev1.Pod
 }
 
-// autoscaling checks custom.metrics.k8s.io. It installs Rollcall if no earlier step has.
+// autoscaling checks custom.metrics.k8s.io and external.metrics.k8s.io. It installs Rollcall if no earlier step has.
 func (u *usage) autoscaling() {
 	m := &market{usage: u, firstPods: map[string]corev1.Pod{}}
 	if !m.subtest("enable", m.enable) {
@@ -77,6 +93,8 @@ func (u *usage) autoscaling() {
 	}
 	m.together(
 		stepOf("missing data", (*market).checkMissingData),
+		stepOf("up from zero on an external metric", (*market).scaleUpFromZero),
+		stepOf("up while a pod fails its scrapes", (*market).scaleUpWhileScrapesFail),
 		stepOf("misspelt metric", (*market).checkMisspeltMetric),
 		stepOf("discovery", (*market).checkDiscovery),
 		stepOf("rights", (*market).checkRights),
@@ -88,10 +106,11 @@ func (m *market) enable() {
 	m.createNamespace(marketNamespace, "testdata/autoscaling.yaml")
 	m.helmUpgrade("--install --create-namespace --reuse-values --set image.registry=rollcall.test,image.tag=" + oldTag +
 		" --set alerts.enabled=true,alerts.prometheusRules=true" +
-		fmt.Sprintf(" --set customMetrics.enabled=true,customMetrics.window=%.0fs", customWindow.Seconds()) +
+		fmt.Sprintf(" --set customMetrics.enabled=true,externalMetrics.enabled=true,customMetrics.window=%.0fs", customWindow.Seconds()) +
 		` --set 'aggregator.nodeSelector.kubernetes\.io/hostname=` + m.c.Nodes[0].Name + "'")
 	m.awaitRollout()
 	m.awaitScale(allScalers(), 1, lowLoad)
+	m.awaitReplicas(workerScaler(), 0) // The queue is empty.
 
 	var pods corev1.PodList
 	m.env.decode(&pods, "get", "pods", "--namespace", marketNamespace)
@@ -100,12 +119,12 @@ func (m *market) enable() {
 	}
 }
 
-// awaitRollout waits until Rollcall's pods are up to date, and both APIServices are available.
+// awaitRollout waits until Rollcall's pods are up to date, and the APIServices are available.
 func (m *market) awaitRollout() {
 	m.kubectl(nil, "rollout", "status", "--namespace", rollcall, "daemonset/rollcall-agent", "--timeout=5m")
 	m.rolledOut()
-	for _, version := range []string{"v1beta1", "v1beta2"} {
-		m.prints("kubectl get apiservice "+version+"."+customGroup+` --output 'jsonpath={.status.conditions[?(@.type=="Available")]}'`, `"status":"True"`)
+	for _, name := range []string{"v1beta1." + customGroup, "v1beta2." + customGroup, "v1beta1." + externalGroup} {
+		m.prints("kubectl get apiservice "+name+` --output 'jsonpath={.status.conditions[?(@.type=="Available")]}'`, `"status":"True"`)
 	}
 }
 
@@ -137,7 +156,7 @@ func (m *market) scaleUpWhileNodeDies() {
 func (m *market) checkMissingData() {
 	// Each change of the replicas increases the generation, so polling misses none.
 	generations := func() string {
-		return m.kubectl(nil, "get", "deployments", "--namespace", marketNamespace,
+		return m.kubectl(nil, "get", "deployments", "--namespace", marketNamespace, "counter", "gauge", "quantile", "object", "misspelt",
 			"--output=custom-columns=NAME:.metadata.name,GENERATION:.metadata.generation,REPLICAS:.spec.replicas")
 	}
 	before := generations()
@@ -163,8 +182,36 @@ func (m *market) checkMissingData() {
 	checkUnscaled()
 }
 
+// scaleUpFromZero fills the queue of a Deployment that its autoscaler has scaled to zero.
+func (m *market) scaleUpFromZero() {
+	m.setPod(m.firstPods["broker"], "/load", highLoad)
+	m.awaitScale([]scaler{workerScaler()}, 2, highLoad/2)
+}
+
+// scaleUpWhileScrapesFail makes the scrapes of one of a Service's two pods fail, and then overloads the other pod. Both
+// pods stay ready.
+func (m *market) scaleUpWhileScrapesFail() {
+	// With this load, the rate of one pod exceeds the target of two pods within a quarter of the window.
+	const overload = 1000
+	s := overloadedScaler()
+	m.awaitScale([]scaler{s}, 2, lowLoad)
+	var pods corev1.PodList
+	m.env.decode(&pods, "get", "pods", "--namespace", marketNamespace, "--selector=app="+s.name)
+	if len(pods.Items) != 2 {
+		m.Fatalf("%s has %d pods, want 2", s.name, len(pods.Items))
+	}
+	failing := pods.Items[0]
+	healthy := pods.Items[1]
+
+	m.setPod(failing, "/status", http.StatusInternalServerError)
+	// The partial sum is below the target, so it is not served yet.
+	m.awaitInactive(s, failing.Name+" is down")
+	m.setPod(healthy, "/load", overload)
+	m.awaitReplicas(s, 3)
+}
+
 func (m *market) checkMisspeltMetric() {
-	misspelt := scaler{"misspelt", "/pods/*/web_queue_lengh?labelSelector=app%3Dmisspelt"}
+	misspelt := scaler{"misspelt", marketAPI + "/pods/*/web_queue_lengh?labelSelector=app%3Dmisspelt"}
 	m.awaitInactive(misspelt, "did you mean", "web_queue_length")
 }
 
@@ -172,6 +219,7 @@ func (m *market) checkDiscovery() {
 	for _, version := range []string{"v1beta1", "v1beta2"} {
 		m.prints("kubectl get --raw /apis/"+customGroup+"/"+version, `"pods/web_requests"`, `"pods/web_queue_length"`)
 	}
+	m.prints("kubectl get --raw "+externalAPI, `"APIResourceList"`, externalGroup+"/v1beta1")
 }
 
 // checkRights sends requests as a user who has the role view in one namespace.
@@ -182,6 +230,8 @@ func (m *market) checkRights() {
 		m.prints(fmt.Sprintf(get, version, marketNamespace, "web_queue_length"), "MetricValueList", customGroup+"/"+version, m.firstPods["misspelt"].Name)
 		m.prints(fmt.Sprintf(get, version, "shop", "shop_requests_in_flight"), "Forbidden")
 	}
+	m.prints("kubectl --as=viewer get --raw '"+workerScaler().request+"'", "ExternalMetricValueList", `"value"`)
+	m.prints("kubectl --as=viewer get --raw "+externalAPI+"/namespaces/shop/shop_requests_in_flight", "Forbidden")
 }
 
 func (m *market) scaleDownDuringUpgrade() {
@@ -199,19 +249,36 @@ func (m *market) scaleDownDuringUpgrade() {
 	m.awaitScale(allScalers(), 1, lowLoad)
 }
 
-// setFirstPods changes a setting of each scaler's original pod. It skips a pod that a wrong scale-down has deleted.
+// setFirstPods changes a setting of each scaler's original pod.
 func (m *market) setFirstPods(path string, value int) {
 	m.Helper()
 	for _, s := range allScalers() {
-		pod := m.firstPods[s.name]
-		m.eventually("set "+path+" of "+pod.Name, func(ctx context.Context) error {
-			_, err := m.c.Client.CoreV1().Pods(marketNamespace).Get(ctx, pod.Name, metav1.GetOptions{})
-			if apierrors.IsNotFound(err) {
-				return nil
-			}
-			return m.put(ctx, pod.Status.PodIP, path, value)
-		})
+		m.setPod(m.firstPods[s.name], path, value)
 	}
+}
+
+// setPod changes a setting of a pod. It skips a pod that a wrong scale-down has deleted.
+func (m *market) setPod(pod corev1.Pod, path string, value int) {
+	m.Helper()
+	m.eventually("set "+path+" of "+pod.Name, func(ctx context.Context) error {
+		_, err := m.c.Client.CoreV1().Pods(marketNamespace).Get(ctx, pod.Name, metav1.GetOptions{})
+		if apierrors.IsNotFound(err) {
+			return nil
+		}
+		return m.put(ctx, pod.Status.PodIP, path, value)
+	})
+}
+
+// awaitReplicas waits until a scaler has a number of replicas, whatever their load.
+func (m *market) awaitReplicas(s scaler, replicas int32) {
+	m.Helper()
+	m.eventually(fmt.Sprintf("%s has %d replicas", s.name, replicas), func(ctx context.Context) error {
+		if err := m.compareReplicas(ctx, s, replicas); err != nil {
+			return fmt.Errorf("%w\n%s", err, m.describe(ctx, s))
+		}
+		return nil
+	})
+	m.Log(m.describe(m.Context(), s))
 }
 
 // awaitScale waits until all scalers have a number of replicas, and report an average load.
@@ -231,14 +298,22 @@ func (m *market) awaitScale(scalers []scaler, replicas int32, load float64) {
 	}
 }
 
-// compareScale returns an error unless a scaler has these replicas and this average load.
-func (m *market) compareScale(ctx context.Context, s scaler, replicas int32, load float64) error {
+// compareReplicas returns an error unless a scaler has this number of replicas, and all are ready.
+func (m *market) compareReplicas(ctx context.Context, s scaler, replicas int32) error {
 	d, err := m.c.Client.AppsV1().Deployments(marketNamespace).Get(ctx, s.name, metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
 	if *d.Spec.Replicas != replicas || d.Status.ReadyReplicas != replicas {
 		return fmt.Errorf("%d of %d replicas are ready", d.Status.ReadyReplicas, *d.Spec.Replicas)
+	}
+	return nil
+}
+
+// compareScale returns an error unless a scaler has these replicas and this average load.
+func (m *market) compareScale(ctx context.Context, s scaler, replicas int32, load float64) error {
+	if err := m.compareReplicas(ctx, s, replicas); err != nil {
+		return err
 	}
 	h, err := m.autoscaler(ctx, s)
 	if err != nil {
@@ -267,6 +342,8 @@ func averageLoad(h *autoscalingv2.HorizontalPodAutoscaler) float64 {
 		return percent(status.Pods.Current, spec.Pods.Target)
 	case status.Object != nil:
 		return percent(status.Object.Current, spec.Object.Target)
+	case status.External != nil:
+		return percent(status.External.Current, spec.External.Target)
 	}
 	return 0
 }
@@ -301,7 +378,7 @@ func (m *market) autoscaler(ctx context.Context, s scaler) (*autoscalingv2.Horiz
 
 // fetch sends a scaler's request. It also returns the body of a response with an error.
 func (m *market) fetch(ctx context.Context, s scaler) ([]byte, error) {
-	request := m.c.Client.CoreV1().RESTClient().Get().RequestURI(marketAPI + s.request)
+	request := m.c.Client.CoreV1().RESTClient().Get().RequestURI(s.request)
 	return request.SetHeader("Accept", "application/json").MaxRetries(0).DoRaw(ctx)
 }
 

@@ -11,10 +11,11 @@ import (
 )
 
 // TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
-// the commands of the manual. It then scales Deployments on custom metrics.
+// the commands of the manual. It then scales Deployments on custom and external metrics.
 func TestRecipes(t *testing.T) {
 	needAlertmanager(t)
-	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag, newTag}, MetricsServer: true}}, rollcall, "shop")
+	c := startCluster(t, cluster.Config{Nodes: 2, ScaleToZero: true, Images: build.Choice{Tags: []string{oldTag, newTag}, MetricsServer: true}},
+		rollcall, "shop")
 	u := newUsage(t, c)
 	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	u.kubectl([]byte(u.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")

@@ -38,6 +38,8 @@ type Config struct {
 	Issuer string
 	// AuditPolicy, if not empty, is the text of the API server's. Its events go to [AuditLog].
 	AuditPolicy string
+	// ScaleToZero turns on the feature gate HPAScaleToZero, which lets an autoscaler have minReplicas: 0.
+	ScaleToZero bool
 	// Images are those that nodes have, from [Prepare], besides the cluster's own.
 	Images build.Choice
 	// OutsidePort, if not 0, is a port of 127.0.0.1 outside the sandbox that

@@ -68,6 +68,11 @@ func (c *Cluster) newControlPlane() *controlPlane {
 		p.apiserver.args = append(p.apiserver.args, "--oidc-issuer-url="+c.cfg.Issuer, "--oidc-ca-file="+pki("ca.crt"),
 			"--oidc-client-id=kubernetes", "--oidc-groups-claim=groups", "--oidc-signing-algs=ES256")
 	}
+	if c.cfg.ScaleToZero {
+		const gate = "--feature-gates=HPAScaleToZero=true"
+		p.apiserver.args = append(p.apiserver.args, gate)
+		p.controllers.args = append(p.controllers.args, gate)
+	}
 	if c.cfg.AuditPolicy != "" {
 		p.apiserver.args = append(p.apiserver.args,
 			"--audit-policy-file="+filepath.Join(c.dir, auditPolicyFile), "--audit-log-path="+filepath.Join(c.Logs, AuditLog))

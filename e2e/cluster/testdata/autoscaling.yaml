@@ -1,4 +1,4 @@
-# Deployments that are scaled on custom metrics. A load of 100 meets each autoscaler's target.
+# Deployments that are scaled on custom and external metrics. A load of 100 meets each autoscaler's target.
 apiVersion: v1
 kind: List
 items:
@@ -117,11 +117,87 @@ items:
         metric: {name: web_queue_lengh}
         target: {type: AverageValue, averageValue: "100"}
 
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: {name: broker, namespace: market}
+  spec:
+    selector: {matchLabels: {app: broker}}
+    template:
+      metadata: {labels: {app: broker, monitor: pods, queue: orders}}
+      spec:
+        nodeSelector: {kubernetes.io/hostname: node-1}
+        terminationGracePeriodSeconds: 1
+        containers:
+        - name: app
+          image: rollcall.test/workload:test
+          args: [load, --load=0]
+          ports: [{name: http, containerPort: 8080}]
+          resources: {requests: {cpu: 50m}}
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: {name: worker, namespace: market}
+  spec:
+    selector: {matchLabels: {app: worker}}
+    template:
+      metadata: {labels: {app: worker}}
+      spec: *pod
+- apiVersion: autoscaling/v2
+  kind: HorizontalPodAutoscaler
+  metadata: {name: worker, namespace: market}
+  spec:
+    scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: worker}
+    minReplicas: 0
+    maxReplicas: 3
+    behavior: *behavior
+    metrics:
+    - type: External
+      external:
+        # Without the selector, the queues of the other pods would keep the sum above zero.
+        metric: {name: web_queue_length, selector: {matchLabels: {queue: orders}}}
+        target: {type: AverageValue, averageValue: "100"}
+
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: {name: overloaded, namespace: market}
+  spec:
+    replicas: 2
+    selector: {matchLabels: {app: overloaded}}
+    template:
+      metadata: {labels: {app: overloaded}}
+      spec: *pod
+- apiVersion: autoscaling/v2
+  kind: HorizontalPodAutoscaler
+  metadata: {name: overloaded, namespace: market}
+  spec:
+    scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: overloaded}
+    minReplicas: 2
+    maxReplicas: 3
+    behavior: *behavior
+    metrics:
+    - type: Object
+      object:
+        describedObject: {apiVersion: v1, kind: Service, name: overloaded}
+        metric: {name: web_requests_per_second, selector: {matchLabels: {handler: checkout}}}
+        target: {type: AverageValue, averageValue: "100"}
+- apiVersion: v1
+  kind: Service
+  metadata: {name: overloaded, namespace: market, labels: {app: overloaded}}
+  spec:
+    selector: {app: overloaded}
+    ports: [{name: http, port: 80, targetPort: http}]
+- apiVersion: monitoring.coreos.com/v1
+  kind: ServiceMonitor
+  metadata: {name: overloaded, namespace: market}
+  spec:
+    selector: {matchLabels: {app: overloaded}}
+    endpoints: [{port: http, interval: 15s}]
+
 - apiVersion: monitoring.coreos.com/v1
   kind: PodMonitor
   metadata: {name: web, namespace: market}
   spec:
     selector: {matchLabels: {monitor: pods}}
+    podTargetLabels: [queue]
     podMetricsEndpoints: [{port: http, interval: 15s}]
 - apiVersion: v1
   kind: Service

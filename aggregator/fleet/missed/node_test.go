@@ -78,6 +78,8 @@ func (cluster) MayServe(_, job, _ string, _ model.Matchers) bool { return job ==
 
 func (cluster) IsEmpty(_, _, _ string) bool { return false }
 
+func (cluster) TypeOf(_, _, _, _ string) (targets.ValueType, bool) { return targets.Untyped, false }
+
 func (cluster) IsKnown(_, job, _ string) bool { return job != "new" }
 
 func (c cluster) checker(o *eval.Operation) (*Checker, *replicas.Node) {

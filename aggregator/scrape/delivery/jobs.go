@@ -22,7 +22,7 @@ const (
 	maxMetricName = 256
 )
 
-// Jobs has the names of the metrics that the targets of each job have served in the last day, since this aggregator's
+// Jobs has the names and types of the metrics that the targets of each job have served in the last day, since this aggregator's
 // start. Each workload of a job counts as a job of its own. It is safe for concurrent use.
 type Jobs struct {
 	mu   sync.RWMutex
@@ -36,7 +36,7 @@ type jobName struct{ namespace, job, workload string }
 
 type job struct {
 	// metrics is nil if they are too many to keep. The job is then forgotten after a day, and tried again.
-	metrics map[unique.Handle[string]]bool
+	metrics map[unique.Handle[string]]targets.ValueType
 	seen    time.Time
 }
 
@@ -64,7 +64,8 @@ func (j *job) mayServe(selector model.Matchers) bool {
 		return true
 	}
 	if required := selector.Required(model.NameLabel); required != "" {
-		return j.metrics[unique.Make(required)]
+		_, hasServed := j.metrics[unique.Make(required)]
+		return hasServed
 	}
 	for metric := range j.metrics {
 		if selector.Match(model.NameLabel, metric.Value()) {
@@ -89,6 +90,19 @@ func (all *Jobs) IsKnown(namespace, name, pod string) bool {
 	return all.lookup(namespace, name, pod) != nil
 }
 
+// TypeOf returns the type that the targets of a job in a workload have last declared for a metric, and whether it is known
+// that they have served the metric.
+func (all *Jobs) TypeOf(namespace, name, workload, metric string) (_ targets.ValueType, hasServed bool) {
+	all.mu.RLock()
+	defer all.mu.RUnlock()
+	j := cmp.Or(all.jobs[jobName{namespace, name, workload}], all.jobs[jobName{namespace, name, ""}])
+	if j == nil {
+		return targets.Untyped, false
+	}
+	declared, hasServed := j.metrics[unique.Make(metric)]
+	return declared, hasServed
+}
+
 // add records the metrics of a target. There are none if its scrapes fail.
 func (all *Jobs) add(of targets.Catalog, metrics []targets.Metric) {
 	all.mu.Lock()
@@ -99,7 +113,7 @@ func (all *Jobs) add(of targets.Catalog, metrics []targets.Metric) {
 		if !all.reserve(of.Namespace, jobWeight) {
 			return
 		}
-		j = &job{metrics: map[unique.Handle[string]]bool{}}
+		j = &job{metrics: map[unique.Handle[string]]targets.ValueType{}}
 		all.jobs[key] = j
 	}
 	if j.metrics == nil {
@@ -108,15 +122,14 @@ func (all *Jobs) add(of targets.Catalog, metrics []targets.Metric) {
 	j.seen = time.Now()
 	for _, m := range metrics {
 		name := unique.Make(m.Name)
-		if j.metrics[name] {
-			continue
-		}
-		if len(m.Name) > maxMetricName || !all.reserve(of.Namespace, 1) {
+		_, isKnown := j.metrics[name]
+		fits := isKnown || (len(m.Name) <= maxMetricName && all.reserve(of.Namespace, 1))
+		if !fits {
 			all.release(of.Namespace, len(j.metrics))
 			j.metrics = nil
 			return
 		}
-		j.metrics[name] = true
+		j.metrics[name] = m.ValueType()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
@@ -33,6 +34,7 @@ type Jobs interface {
 	MayServe(namespace, job, pod string, selector model.Matchers) bool
 	IsEmpty(namespace, job, pod string) bool
 	IsKnown(namespace, job, pod string) bool
+	TypeOf(namespace, job, workload, metric string) (_ targets.ValueType, hasServed bool)
 }
 
 // A Config holds the collaborators and the threshold of a [Router]. All fields are required.

@@ -70,6 +70,8 @@ func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
 	return selector.Match(model.NameLabel, job+"_total") || job == "federation" && selector.Match(model.NameLabel, "up")
 }
 
+func (*cluster) TypeOf(_, _, _, _ string) (targets.ValueType, bool) { return targets.Untyped, false }
+
 func (*cluster) IsKnown(_, _, _ string) bool { return true }
 
 func (*cluster) IsEmpty(_, _, _ string) bool { return false }

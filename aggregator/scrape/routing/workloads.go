@@ -50,3 +50,8 @@ func (r *Router) Workloads(ctx context.Context, namespace string, ms model.Match
 }
 
 func (w Workload) job() Workload { return Workload{Namespace: w.Namespace, Job: w.Job} }
+
+// TypeOf returns the type that a workload declares for a metric, and whether it is known to have served the metric.
+func (r *Router) TypeOf(w Workload, metric string) (_ targets.ValueType, hasServed bool) {
+	return r.cfg.Jobs.TypeOf(w.Namespace, w.Job, w.Name, metric)
+}

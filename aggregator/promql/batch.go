@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
@@ -75,27 +74,12 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 			confined = append(confined, scheduled)
 		}
 	}
-	batch.Run(ctx, append(trusted, inTurns(confined)...))
+	batch.Run(ctx, append(trusted, batch.InTurns(confined)...))
 	results := make([]BatchResult, len(queries))
 	for i, q := range queries {
 		results[i] = *outcomes[q]
 	}
 	return results
-}
-
-// inTurns returns the first query of each tenant, then the second of each, and so on.
-func inTurns(queries []batch.Query) []batch.Query {
-	var turns [][]batch.Query
-	counts := map[string]int{}
-	for _, q := range queries {
-		turn := counts[q.Tenant]
-		counts[q.Tenant]++
-		if turn == len(turns) {
-			turns = append(turns, nil)
-		}
-		turns[turn] = append(turns[turn], q)
-	}
-	return slices.Concat(turns...)
 }
 
 func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recording.Set) (*Result, error) {

@@ -3,6 +3,7 @@ package batch
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -52,6 +53,21 @@ func Run(ctx context.Context, queries []Query) {
 	b.advance()
 	b.mu.Unlock()
 	b.goroutines.Wait()
+}
+
+// InTurns returns the first query of each tenant, then the second of each, and so on.
+func InTurns(queries []Query) []Query {
+	var turns [][]Query
+	counts := map[string]int{}
+	for _, q := range queries {
+		turn := counts[q.Tenant]
+		counts[q.Tenant]++
+		if turn == len(turns) {
+			turns = append(turns, nil)
+		}
+		turns[turn] = append(turns[turn], q)
+	}
+	return slices.Concat(turns...)
 }
 
 // A batch schedules the goroutines of its queries. Its methods need mu, unless they lock it.

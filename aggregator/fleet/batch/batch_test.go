@@ -101,3 +101,17 @@ func TestContextOfQuery(t *testing.T) {
 		}}})
 	})
 }
+
+func TestTenantsTakeTurns(t *testing.T) {
+	var queries []Query
+	for _, tenant := range "aaabcc" {
+		queries = append(queries, Query{Tenant: string(tenant)})
+	}
+	got := ""
+	for _, m := range InTurns(queries) {
+		got += m.Tenant
+	}
+	if want := "abcaca"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -29,6 +29,8 @@ type Pod struct {
 	Idle string
 	// Ended is the last time a container terminated, in Unix seconds, or 0 if none has.
 	Ended uint32
+	// Created is when the pod was created, and Started when the youngest of Containers started, in Unix seconds.
+	Created, Started uint32
 	// Ready is its condition of that name. Deleting is set while it terminates.
 	Ready, Deleting bool
 
@@ -100,6 +102,18 @@ func endedIn(p *corev1.Pod) (last uint32) {
 				if t != nil {
 					last = max(last, seconds(&t.FinishedAt))
 				}
+			}
+		}
+	}
+	return last
+}
+
+// startedIn computes Pod.Started.
+func startedIn(p *corev1.Pod) (last uint32) {
+	for _, all := range [][]corev1.ContainerStatus{p.Status.ContainerStatuses, p.Status.InitContainerStatuses} {
+		for i := range all {
+			if running := all[i].State.Running; running != nil {
+				last = max(last, seconds(&running.StartedAt))
 			}
 		}
 	}

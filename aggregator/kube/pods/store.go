@@ -114,6 +114,8 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 		return &kept
 	}
 	kept.running, kept.UID, kept.Labels, kept.Ended = true, uidOf(p), s.interner.labels(p.Labels), endedIn(p)
+	kept.Created = seconds(&p.CreationTimestamp)
+	kept.Started = startedIn(p)
 	kept.Ready = isReady(p)
 	kept.Deleting = p.DeletionTimestamp != nil
 	kept.Containers = s.interner.shared(runningIn(p))

@@ -44,10 +44,11 @@ type aggregator struct {
 	rules *rule.Loader
 	// storage serves metrics.k8s.io, without k8s.io/apiserver.
 	storage map[string]rest.Storage
-	// custom does the same for custom.metrics.k8s.io, if the fleet scrapes.
-	custom *custommetrics.Provider
-	close  func()
-	killed *atomic.Bool
+	// custom does the same for custom.metrics.k8s.io, if the fleet scrapes. It evaluates each request, whereas polled
+	// evaluates them once in each slot.
+	custom, polled *custommetrics.Provider
+	close          func()
+	killed         *atomic.Bool
 }
 
 // addAggregator starts an aggregator that watches api.

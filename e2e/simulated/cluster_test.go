@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/autoscalers"
 	kubeobjects "github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -74,7 +75,17 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 
 	services := func(ctx context.Context, b app.Backend) (app.Services, error) {
 		a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: &f.expected, Pods: running, Joined: b.InFleet}, env.Registry)
-		a.custom = custommetrics.New(custommetrics.Config{Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Pods: running})
+		work := []func(context.Context){running.Run, watched.Run, watchNodes, discover}
+		if f.scraping != nil {
+			scalers := autoscalers.New(client.AutoscalingV2().HorizontalPodAutoscalers(""), env.Recorder, watches, env.Log)
+			cfg := custommetrics.Config{
+				Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Discovery: found, Pods: running,
+				Autoscalers: scalers, Log: env.Log,
+			}
+			a.custom = custommetrics.New(cfg)
+			a.polled = custommetrics.New(cfg)
+			work = append(work, scalers.Run, a.polled.Run)
+		}
 		b.Ready.Add("pods", running.Synced)
 		listener, err := b.Listen(ctx, "handover", c.handoverAt.String())
 		if err != nil {
@@ -84,7 +95,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		mux.Handle("GET "+changelog.HandoverPath, b.Handover)
 		mux.Handle("GET "+apiserver.Path, b.APIServer)
 		handover := obs.Server{Name: "handover", Listener: listener, TLS: env.Identity.ServerConfig(identity.Aggregator), Handler: mux}
-		return app.Services{Servers: []obs.Server{handover}, Work: []func(context.Context){running.Run, watched.Run, watchNodes, discover}}, nil
+		return app.Services{Servers: []obs.Server{handover}, Work: work}, nil
 	}
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},

@@ -1,7 +1,6 @@
 package simulated
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -71,23 +70,36 @@ func withWorkers(t *testing.T, test func(c *churn, second *application)) {
 
 // customMetric returns the values, or the error, of a request of the form "NAMESPACE/RESOURCE/OBJECT/METRIC SELECTOR". OBJECT
 // is a name or a selector.
-func (c *churn) customMetric(request string) string {
+func (c *churn) customMetric(request string) string { return c.metricFrom(c.all[0].custom, request) }
+
+// metricFrom is like [churn.customMetric] for any provider. A request of the form "NAMESPACE/METRIC SELECTOR" is for an external metric.
+func (c *churn) metricFrom(p provider.MetricsProvider, request string) string {
 	path, selector, _ := strings.Cut(request, " ")
 	parts := strings.Split(path, "/")
+	series, err := kubelabels.Parse(selector)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if len(parts) == 2 {
+		list, err := p.GetExternalMetric(c.t.Context(), parts[0], series, provider.ExternalMetricInfo{Metric: parts[1]})
+		if err != nil {
+			return "error: " + err.Error()
+		}
+		return list.Items[0].Value.String()
+	}
 	info := provider.CustomMetricInfo{GroupResource: schema.ParseGroupResource(parts[1]), Metric: parts[3]}
-	series, seriesErr := kubelabels.Parse(selector)
-	objects, objectsErr := kubelabels.Parse(parts[2])
-	if err := errors.Join(seriesErr, objectsErr); err != nil {
+	objects, err := kubelabels.Parse(parts[2])
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	if !objects.Empty() && !strings.Contains(parts[2], "=") {
-		v, err := c.all[0].custom.GetMetricByName(c.t.Context(), types.NamespacedName{Namespace: parts[0], Name: parts[2]}, info, series)
+		v, err := p.GetMetricByName(c.t.Context(), types.NamespacedName{Namespace: parts[0], Name: parts[2]}, info, series)
 		if err != nil {
 			return "error: " + err.Error()
 		}
 		return v.DescribedObject.Kind + " " + v.Value.String()
 	}
-	list, err := c.all[0].custom.GetMetricBySelector(c.t.Context(), parts[0], objects, info, series)
+	list, err := p.GetMetricBySelector(c.t.Context(), parts[0], objects, info, series)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -146,7 +158,7 @@ func TestCustomMetrics(t *testing.T) {
 			{"shop/pods/app=web/hit_ratio", "error: hit_ratio is NaN for the pod web-0, .*"},
 			{"shop/pods/app=web/huge", "error: huge is 1e.300 .*"},
 			{"shop/pods/app=web/queue_lxngth", `error: no target or recording rule .* did you mean queue_length\?`},
-			{"shop/pods/app=web/http_requests_total", "error: .* did you mean http_requests.*"},
+			{"shop/pods/app=web/http_request", "error: .* did you mean http_requests.*"},
 			{"shop/pods/app=web/http_requests code=500", `error: there is no series http_requests_total.code="500",.* in the last 2m`},
 			{"shop/pods/app=cart/http_requests", `error: no running pod .* "app=cart"`},
 			{"blog/pods/app=web/http_requests", "error: the pod web-0 has no target: .*"},

@@ -3,6 +3,7 @@ package custommetrics
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,12 +22,15 @@ const maxSuggestions = 3
 // explain returns why a reading has no value.
 func (r *request) explain(ctx context.Context, found *reading) error {
 	if g := r.firstGap(found); g != nil {
-		return query.Errorf(query.Incomplete, "%s is unknown, because %s", r.metric.Name, g.why)
+		return query.Errorf(query.Incomplete, "%s is unknown, because %s", r.metric, g.why)
 	}
-	for _, name := range r.completeObjects(found) {
-		if sum, ok := found.sums[name]; ok {
-			return query.Errorf(query.NotFound, "%s is %v for the %s %s, which an autoscaler cannot use", r.metric.Name, sum, r.label, name)
+	for _, name := range slices.Sorted(maps.Keys(found.sums)) {
+		if r.selected == nil || r.isSelected(name) {
+			return query.Errorf(query.NotFound, "%s is %v for the %s %s, which an autoscaler cannot use", r.metric, found.sums[name], r.label, name)
 		}
+	}
+	if remedy := r.describeExported(ctx, found); remedy != "" {
+		return query.Errorf(query.NotFound, "%s", remedy)
 	}
 	var causes []string
 	if r.selected != nil && catalog.MayBeScraped(found.matchers()) {
@@ -46,7 +50,7 @@ func (r *request) explain(ctx context.Context, found *reading) error {
 		causes = append(causes, r.describeUnknown())
 	}
 	if len(causes) == 0 {
-		causes = append(causes, r.describeUnmatched(found.candidate))
+		causes = append(causes, r.describeUnmatched(found))
 	}
 	return query.Errorf(query.NotFound, "%s", strings.Join(causes, "; "))
 }
@@ -71,34 +75,30 @@ func (r *request) firstGap(found *reading) *gap {
 
 // describeUnscraped describes a pod without any scrape.
 func (r *request) describeUnscraped(pod *pods.Pod) string {
-	recent, _ := r.Targets.Recent(pod.Node)
-	for _, t := range recent {
-		isOfPod := t.Labels.Get(model.NamespaceLabel) == r.namespace && t.Labels.Get(model.PodLabel) == pod.Name
-		if isOfPod && t.To > r.time.Unix() {
-			return fmt.Sprintf("the pod %s has not been scraped yet", pod.Name)
-		}
+	if len(r.Discovery.TargetsOf(pod.Namespace, pod.Name)) > 0 {
+		return describeFirstScrape(pod.Name)
 	}
 	return fmt.Sprintf("the pod %s has no target: it needs a ServiceMonitor, a PodMonitor or the annotation prometheus.io/scrape", pod.Name)
 }
 
 // describeUnknown describes a metric that does not exist.
 func (r *request) describeUnknown() string {
-	text := fmt.Sprintf("no target or recording rule in the namespace %s has the metric %q", r.namespace, r.metric.Name)
-	names := namesIn(r.rules, r.Evaluator.Scraped(), func(namespace string) bool { return namespace == r.namespace })
-	if similar := nearest(nameOf(strings.TrimSuffix(r.metric.Name, "_per_second")), names); len(similar) > 0 {
+	text := fmt.Sprintf("no target or recording rule in the namespace %s has the metric %q", r.namespace, r.metric)
+	names := namesOf(metricsIn(r.rules, r.Evaluator.Scraped(), func(namespace string) bool { return namespace == r.namespace }))
+	if similar := nearest(nameOf(strings.TrimSuffix(r.metric, "_per_second")), names); len(similar) > 0 {
 		text += fmt.Sprintf("; did you mean %s?", strings.Join(similar, " or "))
 	}
 	return text
 }
 
 // describeUnmatched describes a metric that exists, but not with the requested labels.
-func (r *request) describeUnmatched(m candidate) string {
-	ms := r.matchersFor(m).Without(model.NameLabel)
+func (r *request) describeUnmatched(found *reading) string {
+	ms := r.matchersFor(found.candidate).Without(model.NameLabel)
 	if r.selected != nil { // One pod is enough of an example.
 		ms = r.series.With(model.Equal(model.NamespaceLabel, r.namespace), model.Equal(r.label, r.selected[0].Name))
 	}
-	text := "there is no series " + ms.Selector(m.metric)
-	if m.isRate {
+	text := "there is no series " + ms.Selector(found.metric)
+	if found.isRate {
 		text += fmt.Sprintf(" with two samples in the last %v", prommodel.Duration(r.Window))
 	}
 	return text

@@ -31,9 +31,9 @@ func (found *reading) gapOf(pod *pods.Pod) *gap {
 }
 
 // gapsIn returns what would fail a strict query. For the rate of a pod, which can be omitted alone, any lost sample counts.
-func (r *request) gapsIn(result *promql.Result, of candidate) (all []gap) {
+func (r *request) gapsIn(result *promql.Result, isRate bool) (all []gap) {
 	c := &result.Coverage
-	needsAll := of.isRate && r.selected != nil
+	needsAll := isRate && r.selected != nil
 	for _, a := range c.Uncollected {
 		isOfVisiblePod := a.Target.Pod != "" && !a.Target.Hidden
 		switch {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	prommodel "github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
@@ -18,7 +19,8 @@ import (
 // A target holds the outcome of the recent scrapes of one target.
 type target struct {
 	routing.Workload
-	pod string
+	pod    string
+	labels labels.Labels
 	// isUp is the result of the last scrape. wasUp is set if any has succeeded within [Config.Window].
 	isUp, wasUp bool
 	// A rate is too low if its window begins without samples, but is right across later failures. beganDown is set if the
@@ -34,7 +36,7 @@ type target struct {
 // readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
 func (r *request) readTargets(ctx context.Context, ms model.Matchers, window time.Duration) (all []target, _ error) {
 	length := max(window+r.Window, labelled.ScrapedLifetime)
-	result, err := r.evaluate(ctx, fmt.Sprintf("%s[%v]", ms.Selector(targets.Up), prommodel.Duration(length)))
+	result, err := r.instant(ctx, fmt.Sprintf("%s[%v]", ms.Selector(targets.Up), prommodel.Duration(length)))
 	if err != nil {
 		return nil, err
 	}
@@ -47,11 +49,15 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 		if ups[0].T <= ago(window) && slices.ContainsFunc(ups.after(ago(window)), hasSucceeded) {
 			hasOlderTarget[workload] = true
 		}
+		ups = r.ofCurrentPod(series.Metric, ups).withoutStart(ago(length))
+		if len(ups) == 0 {
+			continue
+		}
 		last := ups[len(ups)-1]
 		if hasEnded := len(ups) > 1 && last.T+ups.interval() < ago(targets.MaxTimeout); hasEnded {
 			continue
 		}
-		t := target{Workload: workload, pod: series.Metric.Get(model.PodLabel), isUp: hasSucceeded(last)}
+		t := target{Workload: workload, pod: series.Metric.Get(model.PodLabel), labels: series.Metric, isUp: hasSucceeded(last)}
 		t.age = r.time.Sub(time.UnixMilli(ups[0].T))
 		t.scrapes = len(ups)
 		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
@@ -64,6 +70,21 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 		all[i].hasOlderTarget = hasOlderTarget[all[i].Workload]
 	}
 	return withoutSpares(all), nil
+}
+
+// ofCurrentPod removes the scrapes of an earlier pod with the same name, as in a StatefulSet.
+func (r *request) ofCurrentPod(target labels.Labels, all scrapes) scrapes {
+	const instanceLabel = "instance"
+	pod, ok := r.Pods.Get(target.Get(model.NamespaceLabel), target.Get(model.PodLabel))
+	if !ok {
+		return all
+	}
+	current := r.Discovery.TargetsOf(pod.Namespace, pod.Name)
+	hasSameAddress := func(t *targets.Target) bool { return t.Labels.Get(instanceLabel) == target.Get(instanceLabel) }
+	if len(current) > 0 && !slices.ContainsFunc(current, hasSameAddress) {
+		return nil
+	}
+	return all.after(int64(pod.Created) * 1000)
 }
 
 // scrapes are the samples of a series up. Their times are in Unix milliseconds.

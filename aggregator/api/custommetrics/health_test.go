@@ -1,7 +1,7 @@
 package custommetrics
 
 import (
-	"slices"
+	"reflect"
 	"testing"
 )
 
@@ -10,7 +10,7 @@ func TestWithoutSpares(t *testing.T) {
 	justDown := target{pod: "a", wasUp: true}
 	otherPod := target{pod: "b"}
 	got := withoutSpares([]target{{pod: "a"}, healthy, justDown, otherPod})
-	if want := []target{healthy, justDown, otherPod}; !slices.Equal(got, want) {
+	if want := []target{healthy, justDown, otherPod}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

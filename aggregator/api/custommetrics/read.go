@@ -4,38 +4,42 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	prommodel "github.com/prometheus/common/model"
 	engine "github.com/prometheus/prometheus/promql"
-	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	custom "k8s.io/metrics/pkg/apis/custom_metrics"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
-
-// maxValue is the largest value whose thousandths an autoscaler can hold.
-const maxValue = 9e15
 
 // A reading has the sums of one candidate.
 type reading struct {
 	candidate
-	// sums is indexed by the name of the object.
-	sums map[string]float64
-	gaps []gap
+	isRate bool
+	// isCataloged is set unless the metric is too new to have a known type.
+	isCataloged bool
+	// isAdditive is set if a gap can only lower a sum.
+	isAdditive bool
 	// window is the time whose samples count. It is 0 for a gauge.
 	window time.Duration
 	// workloads supply the series. With hasOwnWorkloads, their targets belong to the objects themselves.
 	workloads       workloadSet
 	hasOwnWorkloads bool
+	duplicates      duplicates
 	// isLocal is set if the series of each pod come from its own targets, or from its node.
 	isLocal bool
+
+	// sums is indexed by the name of the object.
+	sums    map[string]float64
+	gaps    []gap
+	targets []target
 }
 
 // read returns the reading of the first candidate that the objects have or lack, or else the reading of the first candidate.
@@ -44,18 +48,22 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 	candidates := r.candidates()
 	areKnown := len(candidates) > 0
 	if !areKnown { // The catalog lags behind the targets, and may be full.
-		candidates = candidatesOf(r.metric.Name)
+		candidates = candidatesOf(r.metric)
 	}
 	for _, m := range r.withShared(candidates) {
-		found, err := r.sum(ctx, m, r.matchersFor(m))
+		found, err := r.plan(ctx, m)
 		if err != nil {
 			return nil, err
 		}
-		if err := r.reviewGaps(ctx, found); err != nil {
+		if found == nil {
+			continue
+		}
+		if err := r.fetch(ctx, found); err != nil {
 			return nil, err
 		}
-		if err := r.findWorkloads(ctx, found); err != nil {
-			return nil, err
+		mayBeCounter := !areKnown && !found.isCataloged && !found.isRate
+		if mayBeCounter && len(found.sums) > 0 {
+			return nil, query.Errorf(query.Incomplete, "%s is new, and its type will be known within a minute", m.metric)
 		}
 		hasTargets := areKnown && found.hasOwnWorkloads
 		hasGap := r.firstGap(found) != nil
@@ -69,7 +77,50 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 			first = found
 		}
 	}
+	if first == nil {
+		return nil, query.Errorf(query.NotFound, "%s is a gauge, which has no rate; request that name", candidates[0].metric)
+	}
 	return first, r.checkWorkloads(ctx, first)
+}
+
+// plan returns an empty reading of a candidate, or nil if the type of its metric rules it out. It sends no request.
+func (r *request) plan(ctx context.Context, m candidate) (*reading, error) {
+	found := &reading{candidate: m}
+	if err := r.findWorkloads(ctx, found); err != nil {
+		return nil, err
+	}
+	declared, isCataloged, err := r.declaredType(ctx, found)
+	applies, isRate := m.use(declared)
+	if err != nil || !applies {
+		return nil, err
+	}
+	found.isRate = isRate
+	found.isCataloged = isCataloged
+	if isRate {
+		found.window = min(found.window+r.Window, MaxWindow)
+	}
+	found.duplicates = r.duplicatesIn(found.workloads)
+	return found, nil
+}
+
+// fetch reads the sums and the targets concurrently, so that they share the requests of a batch.
+func (r *request) fetch(ctx context.Context, found *reading) (err error) {
+	var targetsErr error
+	group := batch.NewGroup(ctx, 1)
+	if ms := r.targetMatchers(found); ms != nil {
+		group.Go(func() {
+			targetsErr = obs.Guard(r.Log, func() (err error) {
+				found.targets, err = r.readTargets(ctx, ms, found.window)
+				return err
+			})
+		})
+	}
+	found.sums, found.gaps, err = r.sum(ctx, found, r.operand(found, r.matchersFor(found.candidate)))
+	group.Wait()
+	if err := cmp.Or(err, targetsErr); err != nil {
+		return err
+	}
+	return r.reviewGaps(ctx, found)
 }
 
 // matchersFor returns the matchers of all series that are summed.
@@ -77,53 +128,32 @@ func (r *request) matchersFor(m candidate) model.Matchers {
 	return slices.Concat(m.matchers(), r.objectMatchers(m), r.series)
 }
 
-func (r *request) sum(ctx context.Context, m candidate, ms model.Matchers) (*reading, error) {
-	operand := ms.Selector("")
-	if m.isRate {
-		operand = fmt.Sprintf("rate(%s[%v])", operand, prommodel.Duration(r.Window))
+// operand returns the expression that gives each series of a reading its value.
+func (r *request) operand(found *reading, ms model.Matchers) string {
+	if found.isRate {
+		return fmt.Sprintf("rate(%s[%v])", ms.Selector(""), prommodel.Duration(r.Window))
 	}
-	result, err := r.evaluate(query.Within(ctx, r.namespace), fmt.Sprintf("sum by (%q) (%s)", r.label, operand))
+	return ms.Selector("")
+}
+
+// sum returns the sum of an expression for each object.
+func (r *request) sum(ctx context.Context, found *reading, operand string) (map[string]float64, []gap, error) {
+	var grouping []string
+	for _, label := range found.duplicates.grouping(r.label) {
+		grouping = append(grouping, strconv.Quote(label))
+	}
+	result, err := r.instant(query.Within(ctx, r.namespace), fmt.Sprintf("sum by (%s) (%s)", strings.Join(grouping, ", "), operand))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer result.Close()
-	found := &reading{candidate: m, sums: map[string]float64{}, gaps: r.gapsIn(result, m)}
+	total := found.duplicates.newTotal()
 	for _, sample := range result.Value.(engine.Vector) {
-		found.sums[r.objectOf(m, sample.Metric)] = sample.F
+		total.add(r.objectOf(found.candidate, sample.Metric), sample.Metric, sample.F)
 	}
-	return found, nil
+	return total.result(), r.gapsIn(result, found.isRate), nil
 }
 
-func (r *request) evaluate(ctx context.Context, text string) (*promql.Result, error) {
+func (r *request) instant(ctx context.Context, text string) (*promql.Result, error) {
 	return r.Evaluator.Instant(ctx, text, r.time, promql.Options{Strict: true, MinShare: promql.AnyShare, Recordings: r.rules})
-}
-
-// completeObjects returns the sorted names of the objects that no gap concerns.
-func (r *request) completeObjects(found *reading) (names []string) {
-	if r.selected == nil && len(found.gaps) == 0 {
-		return slices.Sorted(maps.Keys(found.sums))
-	}
-	for _, pod := range r.selected {
-		if found.gapOf(pod) == nil {
-			names = append(names, pod.Name)
-		}
-	}
-	return names
-}
-
-// valuesOf returns the sums that an autoscaler can rely on.
-func (r *request) valuesOf(found *reading) (values []custom.MetricValue) {
-	for _, name := range r.completeObjects(found) {
-		sum, ok := found.sums[name]
-		if !ok || math.IsNaN(sum) || math.Abs(sum) > maxValue {
-			continue
-		}
-		value := custom.MetricValue{DescribedObject: r.referenceTo(name), Metric: r.metric, Timestamp: metav1.NewTime(r.time)}
-		value.Value = *resource.NewMilliQuantity(int64(math.Round(sum*1000)), resource.DecimalSI)
-		if found.isRate {
-			value.WindowSeconds = new(int64(r.Window / time.Second))
-		}
-		values = append(values, value)
-	}
-	return values
 }

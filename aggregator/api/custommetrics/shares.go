@@ -36,7 +36,7 @@ func (r *request) withShared(own []candidate) []candidate {
 
 // reviewGaps replaces the gaps of an empty reading of the own namespace with the gaps of a query that includes the shares.
 // A refused monitor is a gap in any metric that no target serves, and must not hide the metric that an exporter serves.
-func (r *request) reviewGaps(ctx context.Context, found *reading) error {
+func (r *request) reviewGaps(ctx context.Context, found *reading) (err error) {
 	hasOnlyGaps := len(found.sums) == 0 && len(found.gaps) > 0
 	if found.isShared || !hasOnlyGaps {
 		return nil
@@ -46,12 +46,8 @@ func (r *request) reviewGaps(ctx context.Context, found *reading) error {
 		return nil
 	}
 	objects := r.objectsIn(append(exporters, r.namespace))
-	all, err := r.sum(ctx, found.candidate, slices.Concat(found.matchers(), objects, r.series))
-	if err != nil {
-		return err
-	}
-	found.gaps = all.gaps
-	return nil
+	_, found.gaps, err = r.sum(ctx, found, r.operand(found, slices.Concat(found.matchers(), objects, r.series)))
+	return err
 }
 
 // objectMatchers returns the matchers of the objects in the series of a candidate.

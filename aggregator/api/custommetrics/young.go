@@ -3,45 +3,81 @@ package custommetrics
 import (
 	"context"
 	"fmt"
-	"slices"
+	"time"
 
 	prommodel "github.com/prometheus/common/model"
-	engine "github.com/prometheus/prometheus/promql"
-
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// correctYoung handles the targets that began within the window, whose rates are too low. That of a counter is then taken from the
-// last two scrapes. A recording rule cannot be corrected.
-func (r *request) correctYoung(ctx context.Context, found *reading, young []target) error {
-	if !found.isLocal { // In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
-		young = slices.DeleteFunc(young, func(t target) bool { return t.hasOlderTarget })
-	}
+// minContainerSlots is the age from which a container has two samples. The kubelet's measurement may be a slot old.
+const minContainerSlots = 3
+
+// correctYoungTargets handles the targets that began within the window, whose rates are too low. The rate of a counter is then taken
+// from the last two scrapes. A recording rule cannot be corrected.
+func (r *request) correctYoungTargets(ctx context.Context, found *reading, young []target) error {
 	isRecorded := r.isRecorded(found.candidate)
+	var pods []string
 	for _, t := range young {
+		// In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
+		needsCorrection := found.isLocal || !t.hasOlderTarget
 		switch {
-		case isRecorded && t.age < found.window*3/4:
+		case needsCorrection && isRecorded && t.age < found.window*3/4:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
 		case t.scrapes < 2:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "awaits its second scrape"))
 		}
+		if needsCorrection && !isRecorded {
+			pods = append(pods, t.pod)
+		}
 	}
-	if isRecorded || len(young) == 0 {
+	return r.raiseRates(ctx, found, pods)
+}
+
+// correctYoungContainers is like [request.correctYoungTargets] for the rates of containers, such as cpu_usage.
+func (r *request) correctYoungContainers(ctx context.Context, found *reading) error {
+	if !found.isLocal || found.window == 0 {
+		return nil
+	}
+	isRecorded := r.isRecorded(found.candidate)
+	minAge := minContainerSlots * r.Evaluator.Settings().Resolution
+	if isRecorded {
+		minAge = max(minAge, found.window)
+	}
+	var pods []string
+	for _, pod := range r.selected {
+		switch age := r.time.Sub(time.Unix(int64(pod.Started), 0)); {
+		case age < minAge:
+			found.gaps = append(found.gaps, gap{pod: pod.Name, why: fmt.Sprintf("a container of the pod %s is too new to have a rate", pod.Name)})
+		case age < found.window+minAge && !isRecorded:
+			pods = append(pods, pod.Name)
+		}
+	}
+	return r.raiseRates(ctx, found, pods)
+}
+
+// raiseRates raises the sums that some young pods contribute to, if their last two samples give a higher rate.
+func (r *request) raiseRates(ctx context.Context, found *reading, pods []string) error {
+	if len(pods) == 0 {
 		return nil
 	}
 	series := r.matchersFor(found.candidate).Selector("")
-	text := fmt.Sprintf("sum by (%q) (irate(%s[%v]) and %[2]s)", r.label, series, prommodel.Duration(r.Window))
-	result, err := r.evaluate(query.Within(ctx, r.namespace), text)
+	latest, gaps, err := r.sum(ctx, found, fmt.Sprintf("irate(%s[%v]) and %[1]s", series, prommodel.Duration(r.Window)))
 	if err != nil {
 		return err
 	}
-	defer result.Close()
-	found.gaps = append(found.gaps, r.gapsIn(result, found.candidate)...)
-	for _, sample := range result.Value.(engine.Vector) {
-		name := r.objectOf(found.candidate, sample.Metric)
-		if !found.isLocal || slices.ContainsFunc(young, func(t target) bool { return t.pod == name }) {
-			found.sums[name] = max(found.sums[name], sample.F)
+	found.gaps = append(found.gaps, gaps...)
+	raise := func(object string) {
+		if sum, ok := latest[object]; ok {
+			found.sums[object] = max(found.sums[object], sum)
 		}
+	}
+	if found.isLocal {
+		for _, pod := range pods {
+			raise(pod)
+		}
+		return nil
+	}
+	for object := range latest {
+		raise(object)
 	}
 	return nil
 }

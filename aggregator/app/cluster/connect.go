@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -31,11 +32,12 @@ type connection struct {
 	kube    *client
 	watches *watcher.Metrics
 	// Each of these is nil unless the flags turn it on.
-	keeper  *authority.Keeper
-	keys    *authority.Watch
-	nodes   *nodes.Store
-	pods    *pods.Store
-	objects *objects.Watches
+	keeper    *authority.Keeper
+	keys      *authority.Watch
+	nodes     *nodes.Store
+	pods      *pods.Store
+	objects   *objects.Watches
+	discovery *discovery.Discovery
 	// scraping has the background tasks of the discovery of targets.
 	scraping []func(context.Context)
 }

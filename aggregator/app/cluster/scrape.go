@@ -33,6 +33,7 @@ func (c *connection) connectScraping(result *app.Connection) *monitors.PodStore 
 	c.scraping = []func(context.Context){watches.Run, routeWatches.Run, func(ctx context.Context) { d.Run(ctx, keys.Read) }}
 
 	token := newAccountToken(c.kube.CoreV1().ServiceAccounts(c.flags.namespace), c.flags.scrapeAccount, "scrape", scrapeTokenLifetime)
+	c.discovery = d
 	result.Discovery = d
 	result.Serving = index
 	result.ScrapeToken = func(ctx context.Context) (targets.Token, error) {

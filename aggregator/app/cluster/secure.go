@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/secure"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/autoscalers"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/bindings"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
@@ -64,9 +65,12 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 	}
 
 	if flags.servesScrapedMetrics() {
+		scalers := autoscalers.New(c.kube.AutoscalingV2().HorizontalPodAutoscalers(""), env.Recorder, c.watches, env.Log)
 		provider := custommetrics.New(custommetrics.Config{
-			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Pods: c.pods,
+			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets,
+			Discovery: c.discovery, Pods: c.pods, Autoscalers: scalers, Log: env.Log,
 		})
+		s.Work = append(s.Work, scalers.Run, provider.Run)
 		if flags.customMetrics {
 			cfg.Custom = provider
 		}

@@ -1,0 +1,130 @@
+package custommetrics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// targetMatchers selects the targets that [request.checkWorkloads] needs. It returns nil if there are none.
+func (r *request) targetMatchers(found *reading) model.Matchers {
+	switch {
+	case len(found.workloads) == 0:
+		return nil
+	case found.isLocal:
+		return r.objects.With(found.workloads.matchers()...)
+	case r.selected != nil && found.window == 0: // A failed scrape of an exporter ends the gauges of the pods that it concerns.
+		return nil
+	}
+	return found.workloads.matchers()
+}
+
+// checkWorkloads adds a gap for each target or container of a reading that fails, or is too new.
+func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
+	if len(found.workloads) == 0 {
+		return r.correctYoungContainers(ctx, found)
+	}
+	all := slices.DeleteFunc(found.targets, func(t target) bool { return !found.workloads.has(t.Workload) })
+	if found.isLocal {
+		r.addUnscrapedPods(found, all)
+	} else if r.selected == nil {
+		r.addUnscrapedSuppliers(found, all)
+	}
+	var young []target
+	for _, t := range r.withoutUnselected(all) {
+		switch {
+		case !found.isLocal && !r.isInService(t):
+		case !t.isUp:
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "is down"))
+		case t.beganDown:
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "was down at the start of the window"))
+		case t.age < found.window:
+			young = append(young, t)
+		}
+	}
+	return r.correctYoungTargets(ctx, found, young)
+}
+
+// withoutUnselected removes the targets that the metric's selector excludes, such as the other instances of a Probe. A matcher
+// that selects no target is about a label of the series.
+func (r *request) withoutUnselected(all []target) []target {
+	for _, m := range r.series {
+		isSelected := func(t target) bool { return t.labels.Has(m.Name) && m.Matches(t.labels.Get(m.Name)) }
+		isExcluded := func(t target) bool { return t.labels.Has(m.Name) && !isSelected(t) }
+		if slices.ContainsFunc(all, isSelected) {
+			all = slices.DeleteFunc(all, isExcluded)
+		}
+	}
+	return all
+}
+
+// isInService reports whether a target counts towards a sum. A pod that is starting, or has long failed, has no share of the
+// work. One that has just become unready may be overloaded, unless its node is down.
+func (r *request) isInService(t target) bool {
+	if t.pod == "" {
+		return true
+	}
+	pod, ok := r.Pods.Get(t.Namespace, t.pod)
+	if !ok || pod.Deleting {
+		return false
+	}
+	return pod.Ready || (t.wasUp && !r.isDown(pod.Node))
+}
+
+// isDown reports whether Kubernetes reports a node as down.
+func (r *request) isDown(node string) bool {
+	now := period.Period{From: r.time.Unix(), To: r.time.Unix() + 1}
+	return len(r.Targets.Read(now).Down[node].Within(now)) > 0
+}
+
+// addUnscrapedPods adds a gap for each selected pod whose sum comes from an earlier pod of the same name.
+func (r *request) addUnscrapedPods(found *reading, scraped []target) {
+	isScraped := map[string]bool{}
+	for _, t := range scraped {
+		isScraped[t.pod] = true
+	}
+	for pod := range r.podsOf(found.workloads) {
+		_, hasSum := found.sums[pod.Name]
+		if hasSum && !isScraped[pod.Name] {
+			found.gaps = append(found.gaps, gap{pod: pod.Name, why: describeFirstScrape(pod.Name)})
+		}
+	}
+}
+
+// addUnscrapedSuppliers adds a gap for each ready pod that awaits its first scrape. In a rollout, the series of its
+// predecessor have ended already.
+func (r *request) addUnscrapedSuppliers(found *reading, scraped []target) {
+	type podName struct{ namespace, name string }
+	isScraped := map[podName]bool{}
+	for _, t := range scraped {
+		isScraped[podName{t.Namespace, t.pod}] = true
+	}
+	for pod := range r.podsOf(found.workloads) {
+		isInService := pod.Ready && !pod.Deleting
+		if !isInService || isScraped[podName{pod.Namespace, pod.Name}] {
+			continue
+		}
+		g := gap{why: "a target that reports on this namespace has not been scraped yet"}
+		if pod.Namespace == r.namespace {
+			g = gap{pod: pod.Name, why: describeFirstScrape(pod.Name)}
+		}
+		found.gaps = append(found.gaps, g)
+	}
+}
+
+func describeFirstScrape(pod string) string {
+	return fmt.Sprintf("the pod %s has not been scraped yet", pod)
+}
+
+func (r *request) gapOfTarget(t target, state string) gap {
+	switch {
+	case t.Namespace != r.namespace:
+		return gap{why: "a target that reports on this namespace " + state}
+	case t.pod == "":
+		return gap{why: fmt.Sprintf("a target of the job %s %s; see kubectl rollcall targets -n %s", t.Job, state, r.namespace)}
+	}
+	return gap{pod: t.pod, why: fmt.Sprintf("the target of the pod %s %s; see kubectl rollcall targets -n %s", t.pod, state, r.namespace)}
+}

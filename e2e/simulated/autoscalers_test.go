@@ -1,0 +1,276 @@
+package simulated
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	autoscaling "k8s.io/api/autoscaling/v2"
+	core "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+)
+
+// autoscale adds or replaces an autoscaler in the namespace shop. metric is an element of its metrics, in YAML.
+func (c *churn) autoscale(name string, replicas int32, metric string) {
+	c.t.Helper()
+	a := &autoscaling.HorizontalPodAutoscaler{ObjectMeta: c.oldInShop(name)}
+	a.Spec.MaxReplicas = 20
+	a.Status.CurrentReplicas = replicas
+	if err := yaml.UnmarshalStrict([]byte("["+metric+"]"), &a.Spec.Metrics); err != nil {
+		c.t.Fatal(err)
+	}
+	c.create(a)
+	c.wait(time.Second)
+}
+
+// misnamed has metrics whose names contradict their types. Its counters rise by 2 a second.
+func misnamed(age time.Duration) string {
+	return fmt.Sprintf(`# TYPE proxy_requests counter
+proxy_requests %[1]v
+# TYPE latency_seconds summary
+latency_seconds_count %[1]v
+# TYPE jobs_total gauge
+jobs_total 5
+# TYPE sessions_total gauge
+sessions_total 9
+# TYPE sessions gauge
+sessions 3
+# TYPE thread_count gauge
+thread_count 8
+# TYPE GPU_UTIL gauge
+GPU_UTIL{namespace="shop", pod="trainer-0", gpu="0"} 40
+GPU_UTIL{namespace="shop", pod="trainer-0", gpu="1"} 20
+untyped_total %[1]v
+untyped_count 6
+`, 5e6+2*age.Seconds())
+}
+
+func TestAutoscalersGetRightValues(t *testing.T) {
+	t.Parallel()
+	rules := func(c *churn) {
+		c.addRules("shop", ruleGroup{Name: "proxy", Rules: []ruleSpec{
+			{Record: "pod:requests", Expr: "sum by (pod) (proxy_requests)"},
+			{Record: "pod:requests:again", Expr: "pod:requests"},
+			{Record: "pod:requests_total", Expr: "sum by (pod) (rate(proxy_requests[1m]))"},
+		}})
+	}
+	withScraping(t, func(c *churn) {
+		const everyPod = `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`
+		c.deployWorker("node-1", "shop", "proxy-0").serves(misnamed)
+		c.deployWorker("node-2", "shop", "trainer-0").serves(func(time.Duration) string { return "epochs 1\n" })
+		c.monitor("gpu", "exporter", everyPod)
+		c.deployWorker("node-3", "gpu", "exporter-0").serves(func(time.Duration) string { return `FB_USED{namespace="shop", pod="trainer-0"} 1` + "\n" })
+		c.monitor("blog", "first", everyPod)
+		c.monitor("blog", "second", everyPod)
+		c.deployWorker("node-1", "blog", "web-0")
+		c.deployWorker("node-2", "blog", "web-1")
+		for range 45 { // The type is unknown at first.
+			c.wait(2 * time.Second)
+			c.wantCustom("shop/proxy_requests", "2|error: .*")
+		}
+		c.advance(400)
+		for _, test := range [][2]string{
+			{"shop/pods/proxy-0/proxy_requests", "Pod 2"},
+			{"shop/pods/proxy-0/proxy_requests_per_second", "Pod 2"},
+			{"shop/pods/proxy-0/latency_seconds_count", "Pod 2"},
+			{"shop/pods/proxy-0/jobs", "Pod 5"},
+			{"shop/pods/proxy-0/jobs_total", "Pod 5"},
+			{"shop/pods/proxy-0/sessions", "Pod 3"},
+			{"shop/pods/proxy-0/thread_count", "Pod 8"},
+			{"shop/pods/proxy-0/untyped", "Pod 2"},
+			{"shop/pods/proxy-0/untyped_total", "Pod 2"},
+			{"shop/pods/proxy-0/untyped_count", "Pod 6"},
+			{"shop/pods/proxy-0/sessions_total_per_second", "Pod 0"},
+			{"shop/pods/proxy-0/GPU_UTIL_per_second", "error: GPU_UTIL is a gauge, which has no rate.*"},
+			{"shop/pods/proxy-0/pod:requests", "Pod 2"},
+			{"shop/pods/proxy-0/pod:requests:again", "Pod 2"},
+			{"shop/pods/proxy-0/pod:requests_total", "Pod 2"},
+
+			{"blog/pods/app=web/queue_length", "web-0=7 web-1=7"},
+			{"blog/pods/app=web/http_requests", "web-0=2 web-1=2"},
+			{"blog/services/web/queue_length", "Service 14"},
+			{"blog/queue_length queue=a.b", "6"},
+
+			{"shop/gpu_util", "60"},
+			{"shop/gpu_util gpu=1", "20"},
+			{"shop/gpu_util gpu=2", "error: there is no series GPU_UTIL.*"},
+			{"shop/queue_length", "error: no target or recording rule .*"},
+			{"shop/queue_length namespace=blog", "error: .*"},
+
+			{"shop/pods/app=trainer/GPU_UTIL", "error: the series of GPU_UTIL have the label exported_pod instead of pod; set honorLabels.*"},
+			{"shop/pods/app=trainer/FB_USED", `error: another namespace has series of FB_USED with exported_namespace="shop".*`},
+			{"shop/fb_used", `error: another namespace has series of FB_USED .*`},
+			{"blog/fb_used", "error: no target or recording rule .*"},
+		} {
+			c.wantCustom(test[0], test[1])
+		}
+	}, rules)
+}
+
+func TestManualsRulesForAutoscalersWorkForIdlePods(t *testing.T) {
+	t.Parallel()
+	manual, err := os.ReadFile("../../docs/autoscaling.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rules []ruleSpec
+	for _, match := range regexp.MustCompile(`- record: (\S+)\n +expr: (.+)`).FindAllStringSubmatch(string(manual), -1) {
+		rules = append(rules, ruleSpec{Record: match[1], Expr: match[2]})
+	}
+	withScraping(t, func(c *churn) {
+		checkouts := func(age time.Duration) string { return strings.ReplaceAll(requests(age), `code="200"`, `path="/cart"`) }
+		c.deployWorker("node-1", "shop", "web-0").serves(checkouts)
+		c.deployWorker("node-2", "shop", "web-1").serves(func(time.Duration) string { return checkouts(time.Minute) })
+		c.deployWorker("node-3", "shop", "web-2").serves(func(time.Duration) string { return "threads 1\n" })
+		c.deployWorker("node-3", "shop", "web-3").serves(brokenPage)
+		c.advance(400)
+		c.wantCustom("shop/pods/app=web/pod:latency:p95", "web-0=955m web-1=0 web-2=0")
+		c.wantCustom("shop/pods/app=web/pod:checkouts:rate2m", "web-0=2 web-1=0 web-2=0")
+	}, func(c *churn) { c.addRules("shop", ruleGroup{Name: "autoscaling", Rules: rules}) })
+}
+
+func startContainer(p *core.Pod) {
+	running := core.ContainerState{Running: &core.ContainerStateRunning{StartedAt: metav1.Now()}}
+	p.Status.ContainerStatuses = []core.ContainerStatus{{Name: "app", State: running}}
+}
+
+func TestAutoscalersAreNotMisledByYoungPods(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, second *application) {
+		for range 2 {
+			c.log("a StatefulSet replaces a pod", "")
+			c.undeploy(second)
+			second = c.deployWorker("node-2", "shop", "web-1")
+			c.edit("shop/web-1", startContainer)
+			for range 50 { // The old series may last until its next scrape was due.
+				c.wait(3 * time.Second)
+				c.wantCustom("shop/services/web/queue_length", "Service (14|21)|error: .* web-1 has not been scraped yet")
+				c.wantCustom("shop/pods/web-1/http_requests", "Pod 2.*|error: .*")
+				c.wantCustom("shop/pods/web-1/cpu_usage", "Pod 1\\d\\dm|error: .* too new to have a rate")
+			}
+			c.wantWorkers("web-0=V web-1=V")
+		}
+
+		c.log("a pod is added", "")
+		c.deployWorker("node-3", "shop", "web-2")
+		c.edit("shop/web-2", startContainer)
+		c.wait(40 * time.Second)
+		for range 20 {
+			c.wait(5 * time.Second)
+			c.wantCustom("shop/pods/web-2/cpu_usage", "Pod 100m")
+		}
+	})
+}
+
+func TestMissingDataDoesNotBlockScalingUp(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, second *application) {
+		const queue = `{external: {metric: {name: queue_length}, target: {type: AverageValue, averageValue: %v}}}`
+		const object = `{object: {describedObject: {kind: %s, name: %s}, metric: {name: "%s"}, target: {type: AverageValue, averageValue: %v}}}`
+		var scrapes atomic.Int64
+		second.serves(func(age time.Duration) string {
+			if scrapes.Add(1)%2 == 0 {
+				return brokenPage(age)
+			}
+			return worker(age)
+		})
+		c.autoscale("requests", 2, fmt.Sprintf(object, "Namespace", "shop", "http_requests", 1))
+		c.autoscale("queue", 2, fmt.Sprintf(queue, 5))
+		c.autoscale("other", 9, fmt.Sprintf(object, "Service", "cart", "queue_length", 1000))
+		for range 20 {
+			c.wait(10 * time.Second)
+			c.wantCustom("/namespaces/shop/http_requests", `Namespace ([234]|[23]\d{3}m)`)
+			c.wantCustom("shop/queue_length", "7|14")
+		}
+
+		second.serves(brokenPage)
+		c.wait(35 * time.Second)
+		c.wantCustom("shop/queue_length", "7")
+		c.wantCustom("shop/queue_length queue=a.b", "error: .* web-1 is down.*")
+		c.autoscale("queue", 3, fmt.Sprintf(queue, 5))
+		c.wantCustom("shop/queue_length", "error: .* web-1 is down.*")
+
+		c.autoscale("backlog", 2, fmt.Sprintf(object, "Job", "import", "backlog", 5))
+		c.wait(time.Minute)
+		c.wantCustom("shop/jobs.batch/import/backlog", "Job 7")
+		c.autoscale("latency", 1, `{external: {metric: {name: "latency:p50"}, target: {type: Value, value: 1m}}}`)
+		c.wantCustom("shop/latency:p50", "error: .* web-1 is down.*")
+	})
+}
+
+func TestExternalMetricOfOneRemoteTarget(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		healthy := c.startExporter()
+		healthy.serves(func(time.Duration) string { return "backlog 0\n" })
+		broken := c.startExporter()
+		broken.serves(brokenPage)
+		const target = `{"targets": [%q], "labels": {"namespace": "shop", "queue": %q}}`
+		spec := fmt.Sprintf(`{"jobName": "queues", "staticConfigs": [`+target+`, `+target+`]}`, healthy.address, "orders", broken.address, "mail")
+		c.setMonitor(&monitor.Object{Kind: monitor.ScrapeConfig, Namespace: trustedNamespace, Name: "queues", Spec: spec})
+		c.advance(400)
+		c.wantCustom("shop/backlog queue=orders", "0")
+		c.wantCustom("shop/backlog queue=mail", "error: .* a target of the job queues is down.*")
+		c.wantCustom("shop/backlog", "error: .* a target of the job queues is down.*")
+		c.wantCustom("bank/backlog queue=orders", "error: .*")
+	})
+}
+
+func TestPollsSendNoRequests(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, second *application) {
+		polls := map[string]string{
+			"shop/pods/app=web/http_requests": "web-0=2 web-1=2",
+			"shop/pods/app=web/latency:p50":   "web-0=550m web-1=550m",
+			"shop/pods/app=web/cpu_usage":     "web-0=100m web-1=100m",
+			"shop/services/web/queue_length":  "Service 14",
+			"shop/queue_length queue=a-b":     "8",
+			"bank/secret_plans":               "1",
+		}
+		poll := func() {
+			for request, want := range polls {
+				if got := c.metricFrom(c.all[0].polled, request); got != want {
+					t.Errorf("at %d s, %s is %q, want %q", c.second(), request, got, want)
+				}
+			}
+		}
+		// requestsOfAMinute returns the requests to node-1, while it calls each in every slot.
+		requestsOfAMinute := func(each func()) (count int) {
+			for range 4 {
+				count += len(c.requestsDuring(func() { c.wait(15 * time.Second) })["node-1"])
+				if requests := c.requestsDuring(each); len(requests) > 0 {
+					t.Errorf("at %d s, the polls have sent %v", c.second(), requests)
+				}
+			}
+			return count
+		}
+		idle := requestsOfAMinute(func() {})
+		poll()
+		for range 3 {
+			if got := requestsOfAMinute(poll); got != idle+4 {
+				t.Errorf("at %d s, node-1 has received %d requests in a minute, and %d without autoscalers", c.second(), got, idle)
+			}
+		}
+
+		c.undeploy(second)
+		if got := c.metricFrom(c.all[0].polled, "shop/pods/app=web/http_requests"); got != "web-0=2" {
+			t.Errorf("after the deletion of web-1, the pods have %q", got)
+		}
+		c.wait(20 * time.Second)
+		if got := c.metricFrom(c.all[0].polled, "shop/services/web/queue_length"); got != "Service 7" {
+			t.Errorf("20 s later, the Service has %q", got)
+		}
+
+		c.wait(150 * time.Second)
+		if got := requestsOfAMinute(func() {}); got != idle {
+			t.Errorf("after the last poll, node-1 has received %d requests in a minute, and %d before the first", got, idle)
+		}
+	})
+}

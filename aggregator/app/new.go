@@ -287,7 +287,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	slots := members.search.thenSlots(newest)
 	if cache := a.fleet.Cache; cache != nil {
-		a.work = append(a.work, func(ctx context.Context) { cache.Run(ctx, slots(ctx)) })
+		a.work = append(a.work, func(ctx context.Context) { cache.Run(ctx, slots) })
 	}
 
 	if cfg.processors != nil {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	"weak"
 
@@ -25,6 +26,8 @@ const (
 	// refillEvery limits how often losses of samples empty the cache. A fill reads an hour of all pods, and without copies, each node
 	// that leaves is such a loss. Until the next fill, the rankings of namespaces go to all nodes.
 	refillEvery = 15 * time.Minute
+	// unusedAfter is how long the cache of a small fleet follows the snapshot after a query has read it.
+	unusedAfter = 30 * time.Minute
 )
 
 // ErrCacheConflict means that the cached sums of a ranking cannot be combined with the records of the other nodes. The caller
@@ -48,6 +51,8 @@ type Cache struct {
 	// sampled is [snapshot.Snapshot.Sampled].
 	sampled func(context.Context) *snapshot.View
 	logs    *changelog.Cache
+	// lastRead is when a query has last read the cache, in Unix seconds.
+	lastRead atomic.Int64
 
 	// adding guards added, which is the last view that was added, and refilled. It is locked before mu.
 	adding sync.Mutex
@@ -115,8 +120,28 @@ func (c *Cache) refill() {
 // isUseful reports whether agents keep their samples for as long as the cache does. Otherwise, it would always have too many.
 func (c *Cache) isUseful() bool { return c.fleet.Retention() > top.CacheSeconds*time.Second }
 
-// Run adds each view and fills the cache, until ctx ends or the views do.
-func (c *Cache) Run(ctx context.Context, views iter.Seq[*snapshot.View]) {
+// isWanted reports whether the cache is worth a snapshot in every slot. A small fleet answers the first view quickly without it.
+func (c *Cache) isWanted() bool {
+	isLarge := len(c.fleet.Expected.Nodes()) > c.fleet.Fanout.FewNodes()
+	return isLarge || time.Since(time.Unix(c.lastRead.Load(), 0)) < unusedAfter
+}
+
+// Run keeps the cache up to date while it is wanted, until ctx ends. slots is like [snapshot.Snapshot.Slots].
+func (c *Cache) Run(ctx context.Context, slots func(context.Context) iter.Seq[*snapshot.View]) {
+	for {
+		if c.isWanted() {
+			c.follow(ctx, slots(ctx))
+		}
+		select {
+		case <-time.After(c.fleet.Resolution):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// follow adds each view and fills the cache, until the views end or the cache is no longer wanted.
+func (c *Cache) follow(ctx context.Context, views iter.Seq[*snapshot.View]) {
 	added := make(chan *snapshot.View, 1)
 	var filling sync.WaitGroup
 	defer filling.Wait()
@@ -129,6 +154,10 @@ func (c *Cache) Run(ctx context.Context, views iter.Seq[*snapshot.View]) {
 	})
 	var updated time.Time
 	for view := range views {
+		if !c.isWanted() {
+			c.reset()
+			return
+		}
 		if c.window().To > time.Now().Unix()+c.interval() { // The clock was set back.
 			c.reset()
 		}
@@ -158,6 +187,7 @@ func (c *Cache) newest(ctx context.Context, timeout time.Duration) (*snapshot.Vi
 		return nil, timeout
 	}
 	began := time.Now()
+	c.lastRead.Store(began.Unix())
 	ctx, cancel := context.WithTimeout(ctx, timeout/2)
 	defer cancel()
 	view := c.sampled(ctx)

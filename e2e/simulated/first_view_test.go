@@ -25,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // cachedPaths are the requests of the page's first view that the cache serves. The second ranking of nodes has the step for 5000 nodes.
@@ -161,11 +162,12 @@ func (c *churn) wantFirstView(problems string, troubled ...string) {
 	}
 }
 
-// withFirstView runs a test at second 71 of a fleet with alerts. Each of its four nodes has a pod with a limit and a volume.
+// withFirstView runs a test at second 71 of a fleet with alerts, which acts as a large one. Each of its four nodes has a pod with a limit and a volume.
 func withFirstView(t *testing.T, test func(c *churn), flags ...string) {
 	names := []string{"node-1", "node-2", "node-3", "node-4"}
 	withChurn(t, 0, 1, test, func(c *churn) {
 		c.apis = c.apis[:1] // one aggregator
+		c.large = new(largeness)
 		c.flags = slices.Concat(c.flags, []string{"--alerts"}, flags)
 		for _, name := range names {
 			n := c.join(name)
@@ -217,6 +219,39 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 		c.advance(800)
 		c.wantFirstView("…crash_loop…throttled…")
 	})
+}
+
+func TestSmallFleetHasACacheOnlyWhileItIsRead(t *testing.T) {
+	t.Parallel()
+	withChurn(t, 3, 1, func(c *churn) {
+		n := c.nodes["node-1"]
+		m := n.meter(n.handler)
+		wantSnapshots := func(want int) {
+			t.Helper()
+			m.take()
+			c.wait(time.Minute)
+			if got := m.take()[wire.LatestPath].requests; got != want {
+				t.Errorf("at %d s, a minute has had %d requests for the newest values, want %d", c.second(), got, want)
+			}
+		}
+		for range 2 {
+			wantSnapshots(0)
+			c.compareCached()
+			c.wait(30 * time.Second)
+			wantSnapshots(4)
+			m.take()
+			for _, path := range cachedPaths {
+				c.all[0].respondWithin(c.t.Context(), path)
+			}
+			if routes := m.take(); requestsIn(routes) > 0 {
+				t.Errorf("at %d s, the first view has sent %+v", c.second(), routes)
+			}
+			if c.compareCached() == 0 {
+				t.Error("no result was compared")
+			}
+			c.wait(31 * time.Minute)
+		}
+	}, func(c *churn) { c.apis = c.apis[:1] })
 }
 
 func TestLossesRarelyRefillTheCache(t *testing.T) {

@@ -1,8 +1,9 @@
 // Package snapshot caches the newest scrape of every node, and feeds the pod index.
 //
-// The first request starts a round, which is one query to all nodes. From then on, each slot
-// has a round, which starts before the slot is visible, so that no request waits. Requests use
-// its [View] until the next slot becomes visible. All values of a view therefore belong to one
+// Nodes are queried on demand. The first request in a slot starts a round, which is one
+// query to all nodes. Concurrent requests share the round, and later ones use its [View]
+// until the next slot becomes visible. Under steady traffic the round starts before its
+// slot is visible, so that no request waits. All values of a view therefore belong to one
 // slot, which is the same in every aggregator. A failed node keeps its last values for
 // [model.StaleSlots] slots, and is reported as stale, with their age.
 //

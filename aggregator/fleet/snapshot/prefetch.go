@@ -8,12 +8,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// prefetch is the state of the slot that is not visible yet. Nodes are queried before the next
+// prefetch is the state of the slot that is not visible yet. Under steady traffic, nodes are queried before the next
 // slot becomes visible, so that no request waits for them. Snapshot.mu guards it.
 type prefetch struct {
-	timer *time.Timer
-	view  *View // not visible yet; may be nil
-	never bool  // disables prefetching, for tests
+	first, last time.Time // first and last request of a run of slots that all had requests
+	subscribers int       // running loops over Slots
+	timer       *time.Timer
+	view        *View // not visible yet; may be nil
+	never       bool  // disables prefetching, for tests
 }
 
 func (a *prefetch) stop() {
@@ -40,7 +42,37 @@ func (s *Snapshot) schedule(slot int64) {
 		return
 	}
 	next := slot + int64(s.resolution/time.Second)
-	s.prefetch.timer = time.AfterFunc(time.Until(model.Due(next, s.resolution)), func() { s.prefetchDue() })
+	s.prefetch.timer = time.AfterFunc(time.Until(model.Due(next, s.resolution)), func() {
+		if s.hasSteadyTraffic() {
+			s.prefetchDue()
+		}
+	})
+}
+
+// noteRequest records a request for the visible slot. The caller holds s.mu.
+func (s *Snapshot) noteRequest(slot int64) {
+	now := time.Now()
+	if !s.wasRequestedBefore(slot) {
+		s.prefetch.first = now
+	}
+	s.prefetch.last = now
+}
+
+// wasRequestedBefore reports whether the last request was for the slot before this one, or later. The caller holds s.mu.
+func (s *Snapshot) wasRequestedBefore(slot int64) bool {
+	return model.NewestVisibleSlot(s.prefetch.last, s.resolution) >= slot-int64(s.resolution/time.Second)
+}
+
+// hasSteadyTraffic reports whether the slot that is due will be requested. Other clients send a single burst, or one
+// request a minute.
+func (s *Snapshot) hasSteadyTraffic() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.prefetch.subscribers > 0 {
+		return true
+	}
+	isBurst := s.prefetch.last.Sub(s.prefetch.first) < s.resolution/3
+	return !isBurst && s.wasRequestedBefore(model.NewestSampledSlot(time.Now(), s.resolution))
 }
 
 // prefetchDue starts a round for the slot that is due, if that needs one. It returns the newest view, and the

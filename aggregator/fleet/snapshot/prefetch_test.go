@@ -13,12 +13,17 @@ import (
 // until sleeps until so long after the begin of the slot.
 func until(slot int64, after time.Duration) { time.Sleep(time.Until(time.Unix(slot, 0).Add(after))) }
 
-// After the first request, each slot has one round before it is visible, and no request waits.
+// Under steady traffic, each slot has one round before it is visible, and no request waits. Otherwise, no slot has.
 func TestAhead(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFleet("a", "b")
 		f.slow["b"] = 400 * time.Millisecond
 		s := f.eager(t)
+		until(s.Current(t.Context()).slot, 41*time.Second)
+		synctest.Wait()
+		if rounds, _ := f.count(); rounds != 1 {
+			t.Errorf("%d rounds for one request", rounds)
+		}
 		slot := s.Current(t.Context()).slot
 		f.count()
 		at := func(after time.Duration, rounds int, shown int64) {
@@ -46,7 +51,7 @@ func TestAhead(t *testing.T) {
 		}
 
 		until(slot, 300*time.Second)
-		if rounds, _ := f.count(); rounds != 17 {
+		if rounds, _ := f.count(); rounds != 1 {
 			t.Errorf("%d rounds in 17 slots without a request", rounds)
 		}
 		if v := s.Current(t.Context()); v.slot != model.NewestVisibleSlot(time.Now(), resolution) {

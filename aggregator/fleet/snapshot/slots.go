@@ -9,7 +9,8 @@ import (
 )
 
 // Slots yields the view of each slot once, as soon as the slot is visible. It starts with
-// the current slot, and ends when ctx ends or the snapshot is closed.
+// the current slot, and ends when ctx ends or the snapshot is closed. While a loop runs,
+// nodes are queried in every slot.
 //
 // Loops are independent and block nothing. A loop whose body is slow skips to the newest
 // slot, which [View.Slot] shows. A response that arrives after its view was yielded is not
@@ -17,6 +18,8 @@ import (
 // samples.
 func (s *Snapshot) Slots(ctx context.Context) iter.Seq[*View] {
 	return func(yield func(*View) bool) {
+		s.subscribe(1)
+		defer s.subscribe(-1)
 		var last int64
 		for {
 			v := s.inTime(ctx)
@@ -44,4 +47,10 @@ func (s *Snapshot) inTime(ctx context.Context) *View {
 	ctx, cancel := context.WithTimeout(ctx, s.resolution)
 	defer cancel()
 	return s.Current(ctx)
+}
+
+func (s *Snapshot) subscribe(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.prefetch.subscribers += n
 }

@@ -31,6 +31,10 @@ func TestSlots(t *testing.T) {
 				break
 			}
 		}
+		until(slot, 300*time.Second)
+		if rounds, _ := f.count(); rounds > 1 { // the one that had been planned
+			t.Errorf("%d rounds, and nobody subscribes any more", rounds)
+		}
 	})
 }
 

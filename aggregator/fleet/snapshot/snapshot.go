@@ -168,6 +168,7 @@ func (s *Snapshot) refresh() (v *View, f *round, fresh bool) {
 	slot := s.shown()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.noteRequest(slot)
 	s.reveal(slot)
 	v = s.current.Load()
 	fresh = v.slot == slot && v.whole && (s.prefetch.view != nil || slices.Equal(v.expected, expected))

@@ -64,6 +64,32 @@ func testScrapedResultsAreTrueAndAvailable(t *testing.T, seed uint64) {
 	}, s.prepare, func(c *churn) { c.actLargeFor(seed) })
 }
 
+// The pods have different offsets in their interval, so the agent scrapes some of them at once, and others not before it stops.
+func TestPodsThatBeginJustBeforeAnOutage(t *testing.T) {
+	t.Parallel()
+	web := &scrapedJob{namespace: "shop", name: "web", interval: 30 * time.Second, gauge: "queue", counter: "requests_total"}
+	s := &turnover{daemon: web, web: web, database: web, exporter: web}
+	withChurn(t, 0, 1, func(*churn) {
+		node := s.schedulable[0]
+		for range 24 {
+			s.startPod(web, node)
+		}
+		s.wait(24 * time.Second)
+		s.nodes[node].terminate()
+		s.wait(32 * time.Second)
+		s.restartAgent(node, true)
+		restarted := s.now().Truncate(time.Second)
+		s.wait(time.Minute)
+		for _, target := range s.targets {
+			for _, after := range []time.Duration{-5 * time.Second, 3 * time.Second, 8 * time.Second} {
+				at := restarted + after
+				s.judge(s.all[0], &scrapeQuery{metric: web.gauge, label: "pod", value: target.pod, from: at, to: at, step: time.Second})
+			}
+		}
+		s.conclude()
+	}, s.prepare)
+}
+
 // A turnover is a fleet whose nodes and applications change while a judge queries it.
 type turnover struct {
 	scrapeJudge

@@ -303,14 +303,36 @@ func (t *trueTarget) possibleLapses(now time.Duration) []trueLapse {
 	if t.unwatched {
 		firstDue = t.born + watchDelay
 	}
-	all := t.lapses(t.saved(), firstDue, end)
+	saved := t.saved()
+	all := t.lapsesFromBirth(saved, firstDue, end)
+	if t.hasOnlyAnEarlyScrape(saved, min(end, now)) {
+		all = append(all, t.lapsesFromBirth(saved[1:], firstDue, end)...)
+	}
+	return all
+}
+
+// hasOnlyAnEarlyScrape reports whether the first scrape came before aggregators could rely on it, and the second is missing at
+// some time. The target then counts as never scraped; see ShortPauseSeconds in package targets.
+func (t *trueTarget) hasOnlyAnEarlyScrape(scrapes []servedScrape, at time.Duration) bool {
+	if len(scrapes) == 0 || scrapes[0].at > t.born+watchDelay+rounding {
+		return false
+	}
+	if len(scrapes) > 1 {
+		at = scrapes[1].at
+	}
+	return at > scrapes[0].at+t.interval+rounding
+}
+
+// lapsesFromBirth is like [trueTarget.lapses], with the allowances for a target that has no series yet.
+func (t *trueTarget) lapsesFromBirth(scrapes []servedScrape, firstDue, end time.Duration) []trueLapse {
+	all := t.lapses(scrapes, firstDue, end)
 	if len(all) == 0 || all[0].due != firstDue {
 		return all
 	}
 	first := &all[0]
 	// An agent that receives a target after its first scrape was overdue marks that scrape as skipped, which gets no
 	// grace. Prometheus has had the series since then.
-	if wasSkipped := len(t.saved()) > 0 && first.until > first.overdue; wasSkipped {
+	if wasSkipped := len(scrapes) > 0 && first.until > first.overdue; wasSkipped {
 		first.overdue = first.due
 	}
 	first.until += catchUpTime

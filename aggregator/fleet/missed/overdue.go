@@ -88,6 +88,7 @@ func (n *nodeCheck) unscrapedTimeOfRemote(t history.Target) period.Set {
 func (n *nodeCheck) overdueIn(t *history.Target, gap period.Period, resumed bool) period.Period {
 	interval := int64(t.Interval / time.Second)
 	since := max(t.From, gap.From)
+	// If the agent has scraped the target before FirstScrape after all, the miss is a few seconds too long at both ends.
 	beganJustBefore := t.From <= gap.From && gap.From < t.FirstScrape
 	if beganJustBefore && gap.To-gap.From > targets.ShortPauseSeconds {
 		since = t.From

@@ -116,7 +116,7 @@ func (c *connection) open(ctx context.Context) (_ *client.Client, stop func(), e
 	if err != nil {
 		return nil, nil, err
 	}
-	ports, closePorts, err := forward(ctx, config, kube, pod)
+	ports, closePorts, err := forward(ctx, config, kube, pod, apiPort, debugPort)
 	if err != nil {
 		return nil, nil, fmt.Errorf("connect to the aggregator %s/%s: %w", pod.Namespace, pod.Name, err)
 	}
@@ -182,7 +182,7 @@ func (c *connection) aggregator(ctx context.Context, kube kubernetes.Interface) 
 }
 
 // forward forwards free local ports to an aggregator's ports, until stop is called.
-func forward(ctx context.Context, config *rest.Config, kube kubernetes.Interface, pod *corev1.Pod) (_ []portforward.ForwardedPort, stop func(), err error) {
+func forward(ctx context.Context, config *rest.Config, kube kubernetes.Interface, pod *corev1.Pod, remote ...int32) (_ []portforward.ForwardedPort, stop func(), err error) {
 	address := kube.CoreV1().RESTClient().Post().Resource("pods").Namespace(pod.Namespace).Name(pod.Name).SubResource("portforward").URL()
 	roundTripper, upgrader, err := spdy.RoundTripperFor(config)
 	if err != nil {
@@ -200,7 +200,10 @@ func forward(ctx context.Context, config *rest.Config, kube kubernetes.Interface
 	})
 
 	stopped, ready, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	ports := []string{fmt.Sprintf("0:%d", apiPort), fmt.Sprintf("0:%d", debugPort)}
+	var ports []string
+	for _, port := range remote {
+		ports = append(ports, fmt.Sprintf("0:%d", port))
+	}
 	forwarder, err := portforward.NewOnAddressesForStreaming(either, []string{"127.0.0.1"}, ports, stopped, ready, io.Discard, io.Discard)
 	if err != nil {
 		return nil, nil, err

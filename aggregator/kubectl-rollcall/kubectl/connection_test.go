@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -75,29 +76,7 @@ func TestForward(t *testing.T) {
 	})
 	var forwarding sync.WaitGroup
 	defer forwarding.Wait()
-	mux.HandleFunc("POST /api/v1/namespaces/rollcall/pods/a/portforward", func(w http.ResponseWriter, r *http.Request) {
-		if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
-			t.Error(err)
-			return
-		}
-		connection := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, accepted <-chan struct{}) error {
-			if port := s.Headers().Get(corev1.PortHeader); port != "8000" && port != "9811" {
-				t.Errorf("port %s", port)
-			}
-			forwarding.Go(func() {
-				<-accepted
-				if s.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
-					_ = s.Close() // there is none
-					return
-				}
-				relay(t, s, target)
-			})
-			return nil
-		})
-		if connection != nil {
-			<-connection.CloseChan()
-		}
-	})
+	mux.Handle("POST /api/v1/namespaces/rollcall/pods/a/portforward", portForwarder(t, &forwarding, target, "8000", "9811"))
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	file := kubeconfig(t, server.URL)
@@ -205,6 +184,33 @@ func TestThroughTheAPIServer(t *testing.T) {
 
 	passOn = false
 	try("top pods", "this response is not from Rollcall")
+}
+
+// portForwarder forwards some ports of a pod to one address, by SPDY.
+func portForwarder(t *testing.T, forwarding *sync.WaitGroup, target string, ports ...string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
+			t.Error(err)
+			return
+		}
+		connection := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(s httpstream.Stream, accepted <-chan struct{}) error {
+			if port := s.Headers().Get(corev1.PortHeader); !slices.Contains(ports, port) {
+				t.Errorf("port %s", port)
+			}
+			forwarding.Go(func() {
+				<-accepted
+				if s.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
+					_ = s.Close() // there is none
+					return
+				}
+				relay(t, s, target)
+			})
+			return nil
+		})
+		if connection != nil {
+			<-connection.CloseChan()
+		}
+	}
 }
 
 // relay connects a stream with an address until one side is closed.

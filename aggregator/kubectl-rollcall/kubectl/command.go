@@ -31,6 +31,7 @@ Prometheus. After "kubectl rollcall", type:
   alerts check rules.yaml             how often these rules would have fired
   silence set --help                  hold back the messages of an alert
   targets                             what is scraped, and why a target is down
+  autoscalers                         Rollcall's values beside an adapter's
   top nodes                           usage now, and in the last hour
   top pods -A --sort change-memory    which pod caused a spike
   events --at 03:12                   what happened at that time
@@ -141,7 +142,7 @@ func newRoot(o *options, version string) *cobra.Command {
 		fs.BoolVar(&o.strict, "strict", false, "fail if a node is missing, or if history is lost or unwatched")
 		root.AddCommand(c)
 	}
-	root.AddCommand(newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
+	root.AddCommand(newAlerts(o), newSilence(o), newTargets(o), newAutoscalers(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root

@@ -20,7 +20,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// If the peer closes a TLS connection first, this goroutine waits a second for a receiver of that error.
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/moby/spdystream.(*Connection).shutdown"))
+}
 
 // call runs a command line, and returns all that it printed.
 func call(ctx context.Context, colour bool, args ...string) string {

@@ -117,6 +117,16 @@ func (m *market) enable() {
 	for _, p := range pods.Items {
 		m.firstPods[p.Labels["app"]] = p
 	}
+	m.checkComparison()
+}
+
+// checkComparison runs the plugin's comparison. Rollcall is the registered provider, so only its own values exist.
+func (m *market) checkComparison() {
+	const compare = "kubectl rollcall autoscalers --namespace " + marketNamespace
+	m.prints(compare, "is Rollcall itself", "did you mean", "error: 0 of")
+	// The second field is the autoscaler, and the tenth is Rollcall's value.
+	const withValues = compare + ` --output csv | awk -F, '$10 != "" {print $2 " has a value"}'`
+	m.prints(withValues, "counter has a value", "quantile has a value", "object has a value", "worker has a value")
 }
 
 // awaitRollout waits until Rollcall's pods are up to date, and the APIServices are available.

@@ -67,7 +67,7 @@ var ownMetrics = sync.OnceValue(catalog.Metadata)
 
 // candidatesOf returns the metrics that a name may stand for, in order of precedence. As with prometheus-adapter, a counter hides a gauge.
 func candidatesOf(name string) []candidate {
-	all := slices.Concat(totalsOf(name, asCounter), []candidate{{metric: name}}, totalsOf(name, asGauge))
+	all := slices.Concat(totalsOf(name, asCounter), []candidate{{metric: name, role: asDeclared}}, totalsOf(name, asGauge))
 	stem, isPerSecond := strings.CutSuffix(name, "_per_second")
 	if !isPerSecond {
 		return all

@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 )
 
 // autoscale adds or replaces an autoscaler in the namespace shop. metric is an element of its metrics, in YAML.
@@ -57,6 +59,8 @@ func TestAutoscalersGetRightValues(t *testing.T) {
 	rules := func(c *churn) {
 		c.addRules("shop", ruleGroup{Name: "proxy", Rules: []ruleSpec{
 			{Record: "pod:requests", Expr: "sum by (pod) (proxy_requests)"},
+			{Record: "all:requests", Expr: "sum(proxy_requests)"},
+			{Record: "all:requests_total", Expr: "sum(proxy_requests)"},
 			{Record: "pod:requests:again", Expr: "pod:requests"},
 			{Record: "pod:requests_total", Expr: "sum by (pod) (rate(proxy_requests[1m]))"},
 		}})
@@ -92,6 +96,8 @@ func TestAutoscalersGetRightValues(t *testing.T) {
 			{"shop/pods/proxy-0/pod:requests", "Pod 2"},
 			{"shop/pods/proxy-0/pod:requests:again", "Pod 2"},
 			{"shop/pods/proxy-0/pod:requests_total", "Pod 2"},
+			{"shop/all:requests", "error: all:requests is a sum of counters, .*"},
+			{"shop/all:requests_total_per_second", "2"},
 
 			{"blog/pods/app=web/queue_length", "web-0=7 web-1=7"},
 			{"blog/pods/app=web/http_requests", "web-0=2 web-1=2"},
@@ -146,12 +152,13 @@ func TestAutoscalersAreNotMisledByYoungPods(t *testing.T) {
 	withWorkers(t, func(c *churn, second *application) {
 		for range 2 {
 			c.log("a StatefulSet replaces a pod", "")
+			c.edit("shop/web-1", func(p *core.Pod) { p.OwnerReferences = ownedBy("web-1", "StatefulSet", "web").OwnerReferences })
 			c.undeploy(second)
 			second = c.deployWorker("node-2", "shop", "web-1")
 			c.edit("shop/web-1", startContainer)
-			for range 50 { // The old series may last until its next scrape was due.
+			for range 50 {
 				c.wait(3 * time.Second)
-				c.wantCustom("shop/services/web/queue_length", "Service (14|21)|error: .* web-1 has not been scraped yet")
+				c.wantCustom("shop/services/web/queue_length", "Service 14|error: .* web-1 has not been scraped yet")
 				c.wantCustom("shop/pods/web-1/http_requests", "Pod 2.*|error: .*")
 				c.wantCustom("shop/pods/web-1/cpu_usage", "Pod 1\\d\\dm|error: .* too new to have a rate")
 			}
@@ -161,7 +168,10 @@ func TestAutoscalersAreNotMisledByYoungPods(t *testing.T) {
 		c.log("a pod is added", "")
 		c.deployWorker("node-3", "shop", "web-2")
 		c.edit("shop/web-2", startContainer)
-		c.wait(40 * time.Second)
+		for range 8 {
+			c.wait(5 * time.Second)
+			c.wantCustom("shop/latency:all:p50", "550m")
+		}
 		for range 20 {
 			c.wait(5 * time.Second)
 			c.wantCustom("shop/pods/web-2/cpu_usage", "Pod 100m")
@@ -202,6 +212,54 @@ func TestMissingDataDoesNotBlockScalingUp(t *testing.T) {
 		c.wantCustom("shop/jobs.batch/import/backlog", "Job 7")
 		c.autoscale("latency", 1, `{external: {metric: {name: "latency:p50"}, target: {type: Value, value: 1m}}}`)
 		c.wantCustom("shop/latency:p50", "error: .* web-1 is down.*")
+	})
+}
+
+func TestOldGaugeIsNoLowerBound(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, second *application) {
+		second.serves(func(time.Duration) string { return "queue_length 1000\n" })
+		c.autoscale("queue", 2, `{external: {metric: {name: queue_length}, target: {type: AverageValue, averageValue: 5}}}`)
+		c.autoscale("backlog", 2, `{external: {metric: {name: backlog}, target: {type: AverageValue, averageValue: 5}}}`)
+		c.autoscale("pods", 2, `{pods: {metric: {name: queue_length}, target: {type: AverageValue, averageValue: 5}}}`)
+		c.wait(2 * time.Minute)
+		c.wantCustom("shop/queue_length", "1007")
+		c.nodes["node-2"].terminate()
+		c.wait(2 * time.Minute)
+		c.wantCustom("shop/queue_length", "7")
+		c.wantCustom("shop/backlog", "error: .*web-1.*")
+		c.wantCustom("shop/pods/app=web/queue_length", "web-0=7")
+	})
+}
+
+// All namespaces share a round, which may take longer than a query may.
+func TestSlowRoundFailsNoAutoscaler(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, _ *application) {
+		c.flags = append(c.flags, "--node-timeout=20s")
+		c.restartAggregators()
+		c.wait(time.Minute)
+		poll := func() {
+			for request, want := range map[string]string{"shop/queue_length": "14", "bank/secret_plans": "1"} {
+				if got := c.metricFrom(c.all[0].polled, request); got != want {
+					t.Errorf("at %d s, %s is %q, want %q", c.second(), request, got, want)
+				}
+			}
+		}
+		poll()
+		n := c.nodes["node-3"]
+		n.answering(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == eval.Path {
+				time.Sleep(7 * time.Second)
+			}
+			n.handler.ServeHTTP(w, r)
+		})
+		for range 4 {
+			c.wait(15 * time.Second)
+			poll()
+		}
+		n.answering(nil)
+		c.wait(15 * time.Second)
 	})
 }
 

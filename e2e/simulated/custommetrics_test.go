@@ -48,6 +48,7 @@ func withWorkers(t *testing.T, test func(c *churn, second *application)) {
 		const median = `histogram_quantile(0.5, sum by (le, pod) (rate(http_request_duration_seconds_bucket[2m])))`
 		c.addRules("shop", ruleGroup{Name: "latency", Rules: []ruleSpec{
 			{Record: "latency:p50", Expr: median},
+			{Record: "latency:all:p50", Expr: strings.Replace(median, "le, pod", "le", 1)},
 			{Record: "backlog", Expr: "sum(queue_length)", Labels: map[string]string{"job": "import"}},
 		}})
 		forged := map[string]string{"pod": "web-0"}

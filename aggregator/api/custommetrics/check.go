@@ -30,7 +30,7 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 	all := slices.DeleteFunc(found.targets, func(t target) bool { return !found.workloads.has(t.Workload) })
 	if found.isLocal {
 		r.addUnscrapedPods(found, all)
-	} else if r.selected == nil {
+	} else if r.selected == nil && needsNewPods(found, all) {
 		r.addUnscrapedSuppliers(found, all)
 	}
 	var young []target
@@ -46,6 +46,13 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 		}
 	}
 	return r.correctYoungTargets(ctx, found, young)
+}
+
+// needsNewPods reports whether the value of an object lacks the pods that have no rate yet. A quantile or a ratio of the older
+// pods is still right.
+func needsNewPods(found *reading, all []target) bool {
+	hasOlderTargets := len(all) > 0 && !slices.ContainsFunc(all, func(t target) bool { return !t.hasOlderTarget })
+	return found.isAdditive || found.window == 0 || !hasOlderTargets
 }
 
 // withoutUnselected removes the targets that the metric's selector excludes, such as the other instances of a Probe. A matcher

@@ -16,6 +16,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
+const instanceLabel = "instance"
+
 // A target holds the outcome of the recent scrapes of one target.
 type target struct {
 	routing.Workload
@@ -74,7 +76,6 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 
 // ofCurrentPod removes the scrapes of an earlier pod with the same name, as in a StatefulSet.
 func (r *request) ofCurrentPod(target labels.Labels, all scrapes) scrapes {
-	const instanceLabel = "instance"
 	pod, ok := r.Pods.Get(target.Get(model.NamespaceLabel), target.Get(model.PodLabel))
 	if !ok {
 		return all

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/batch"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -61,6 +62,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		if err := r.fetch(ctx, found); err != nil {
 			return nil, err
 		}
+		// A new gauge NAME_total counts as a counter for that minute. Waiting would delay the first rates of all counters.
 		mayBeCounter := !areKnown && !found.isCataloged && !found.isRate
 		if mayBeCounter && len(found.sums) > 0 {
 			return nil, query.Errorf(query.Incomplete, "%s is new, and its type will be known within a minute", m.metric)
@@ -99,8 +101,23 @@ func (r *request) plan(ctx context.Context, m candidate) (*reading, error) {
 	if isRate {
 		found.window = min(found.window+r.Window, MaxWindow)
 	}
+	if isRate && r.isRecorded(m) {
+		found.isAdditive = false // A missing series looks like a reset.
+		err = r.checkRecordedCounter(m)
+	}
 	found.duplicates = r.duplicatesIn(found.workloads)
-	return found, nil
+	return found, err
+}
+
+// checkRecordedCounter refuses a rule that sums the counters of several pods. Its rate jumps whenever one of them ends. Released
+// versions serve that rate for some names, which therefore still work.
+func (r *request) checkRecordedCounter(m candidate) error {
+	isRateByName := m.role == asRate || strings.HasSuffix(m.metric, "_total")
+	mergesPods := func(rule *recording.Entry) bool { return !rule.MayHave(model.PodLabel) && !rule.MayHave(instanceLabel) }
+	if isRateByName || !slices.ContainsFunc(r.rules.Matching(m.matchers()), mergesPods) {
+		return nil
+	}
+	return query.Errorf(query.Invalid, "%s is a sum of counters, whose rate is wrong whenever a pod ends; record sum(rate(…)) instead", m.metric)
 }
 
 // fetch reads the sums and the targets concurrently, so that they share the requests of a batch.
@@ -120,7 +137,32 @@ func (r *request) fetch(ctx context.Context, found *reading) (err error) {
 	if err := cmp.Or(err, targetsErr); err != nil {
 		return err
 	}
-	return r.reviewGaps(ctx, found)
+	if err := r.reviewGaps(ctx, found); err != nil {
+		return err
+	}
+	return r.omitOutdated(ctx, found)
+}
+
+// omitOutdated makes the sums of a gauge with missed scrapes lower bounds, by leaving out the pods whose last samples are old.
+// If that is not possible, the reading is no longer additive.
+func (r *request) omitOutdated(ctx context.Context, found *reading) error {
+	if found.window > 0 || len(found.gaps) == 0 || len(found.sums) == 0 {
+		return nil
+	}
+	var pods []string
+	for _, g := range found.gaps {
+		pods = append(pods, g.pod)
+	}
+	isOfOwnPods := !slices.Contains(pods, "") && !found.isShared && !r.isRecorded(found.candidate)
+	if r.selected != nil || !isOfOwnPods {
+		found.isAdditive = false
+		return nil
+	}
+	others := r.matchersFor(found.candidate).With(model.Not(model.AnyOf(model.PodLabel, pods...)))
+	sums, gaps, err := r.sum(ctx, found, r.operand(found, others))
+	found.sums = sums
+	found.isAdditive = len(gaps) == 0 // A target that honours labels may have series of any pod.
+	return err
 }
 
 // matchersFor returns the matchers of all series that are summed.
@@ -155,5 +197,9 @@ func (r *request) sum(ctx context.Context, found *reading, operand string) (map[
 }
 
 func (r *request) instant(ctx context.Context, text string) (*promql.Result, error) {
-	return r.Evaluator.Instant(ctx, text, r.time, promql.Options{Strict: true, MinShare: promql.AnyShare, Recordings: r.rules})
+	opts := promql.Options{Strict: true, MinShare: promql.AnyShare, Recordings: r.rules}
+	if batch.InQuery(ctx) { // It also waits for other namespaces, so only the batch's deadline applies.
+		opts.Timeout = refreshEvery
+	}
+	return r.Evaluator.Instant(ctx, text, r.time, opts)
 }

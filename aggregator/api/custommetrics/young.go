@@ -22,7 +22,7 @@ func (r *request) correctYoungTargets(ctx context.Context, found *reading, young
 		switch {
 		case needsCorrection && isRecorded && t.age < found.window*3/4:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
-		case t.scrapes < 2:
+		case t.scrapes < 2 && (needsCorrection || found.isAdditive):
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "awaits its second scrape"))
 		}
 		if needsCorrection && !isRecorded {

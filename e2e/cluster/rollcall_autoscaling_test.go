@@ -214,8 +214,17 @@ func (m *market) scaleUpWhileScrapesFail() {
 	healthy := pods.Items[1]
 
 	m.setPod(failing, "/status", http.StatusInternalServerError)
-	// The partial sum is below the target, so it is not served yet.
-	m.awaitInactive(s, failing.Name+" is down")
+	// The autoscaler is at its minimum, so it gets the partial sum. Half of the average shows that the failing pod no longer counts.
+	m.eventually(s.name+" gets the rate of one pod", func(ctx context.Context) error {
+		h, err := m.autoscaler(ctx, s)
+		if err != nil {
+			return err
+		}
+		if active(h) != nil || averageLoad(h) > lowLoad*0.55 {
+			return errors.New(m.describe(ctx, s))
+		}
+		return nil
+	})
 	m.setPod(healthy, "/load", overload)
 	m.awaitReplicas(s, 3)
 }

@@ -25,6 +25,8 @@ type provider struct {
 	version string
 	// err is set if the provider cannot take part in a comparison. It names the remedy.
 	err error
+	// isRollcall is set for a registered provider that is Rollcall itself.
+	isRollcall bool
 }
 
 // An apiService is the spec of an APIService.
@@ -61,7 +63,7 @@ func (c *comparer) registeredProvider(ctx context.Context, group string, version
 	case preferred == nil:
 		return provider{err: fmt.Errorf("no provider of %s is registered, so its autoscalers have no values; to register Rollcall, set the chart's values %[2]s.enabled=true,%[2]s.apiService.create=true", group, chartSection)}
 	case preferred.Service == c.cfg.Service:
-		return provider{err: fmt.Errorf("the registered provider of %s is Rollcall itself, so there is nothing to compare it with; check the autoscalers with kubectl get hpa -A", group)}
+		return provider{isRollcall: true, err: fmt.Errorf("the registered provider of %s is Rollcall itself, so there is nothing to compare it with; check the autoscalers with kubectl get hpa -A", group)}
 	}
 	return provider{name: preferred.Service.String(), client: c.cfg.Cluster.CoreV1().RESTClient(), version: preferred.Version}
 }

@@ -72,6 +72,8 @@ const (
 	Agrees     Outcome = "agrees"
 	Differs    Outcome = "differs"
 	Incomplete Outcome = "incomplete"
+	// Moved means that Rollcall is the registered provider, and has a value.
+	Moved Outcome = "moved"
 )
 
 // A comparer holds the state of one comparison.
@@ -126,6 +128,9 @@ func (c *comparer) compare(ctx context.Context, autoscaler *autoscalingv2.Horizo
 	rollcall := m.read(ctx, req, api.rollcall)
 	m.Registered = m.valueOf(registered)
 	m.Rollcall = m.valueOf(rollcall)
+	if api.registered.isRollcall && m.Rollcall != nil {
+		m.Outcome = Moved
+	}
 	if m.Registered == nil || m.Rollcall == nil {
 		return m
 	}

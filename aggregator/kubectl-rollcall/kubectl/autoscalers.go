@@ -138,12 +138,12 @@ func (r *autoscalerReport) remarks() (lines []string) {
 	return lines
 }
 
-// failure returns an error unless there are metrics, and all of them agree.
+// failure returns an error unless some metrics agree, and all others have moved.
 func (r *autoscalerReport) failure() error {
 	switch {
 	case len(r.Metrics) == 0:
 		return fmt.Errorf("nothing was compared: found no Pods, Object or External metric of an autoscaler in %s", scope(r.namespace))
-	case r.count(comparison.Agrees) < len(r.Metrics):
+	case r.count(comparison.Agrees) == 0, r.count(comparison.Agrees)+r.count(comparison.Moved) < len(r.Metrics):
 		return errors.New(r.summary())
 	}
 	return nil
@@ -151,7 +151,7 @@ func (r *autoscalerReport) failure() error {
 
 func (r *autoscalerReport) summary() string {
 	return fmt.Sprintf("%d of %d metrics agree, %d differ by more than a tenth, and %d lack a value",
-		r.count(comparison.Agrees), len(r.Metrics), r.count(comparison.Differs), r.count(comparison.Incomplete))
+		r.count(comparison.Agrees), len(r.Metrics)-r.count(comparison.Moved), r.count(comparison.Differs), r.count(comparison.Incomplete))
 }
 
 func (r *autoscalerReport) count(outcome comparison.Outcome) (n int) {

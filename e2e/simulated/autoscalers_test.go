@@ -51,6 +51,8 @@ GPU_UTIL{namespace="shop", pod="trainer-0", gpu="0"} 40
 GPU_UTIL{namespace="shop", pod="trainer-0", gpu="1"} 20
 untyped_total %[1]v
 untyped_count 6
+tasks_total %[1]v
+tasks{queue="orders"} 1000
 `, 5e6+2*age.Seconds())
 }
 
@@ -60,7 +62,7 @@ func TestAutoscalersGetRightValues(t *testing.T) {
 		c.addRules("shop", ruleGroup{Name: "proxy", Rules: []ruleSpec{
 			{Record: "pod:requests", Expr: "sum by (pod) (proxy_requests)"},
 			{Record: "all:requests", Expr: "sum(proxy_requests)"},
-			{Record: "all:requests_total", Expr: "sum(proxy_requests)"},
+			{Record: "merged:requests_total", Expr: "sum(proxy_requests)"},
 			{Record: "pod:requests:again", Expr: "pod:requests"},
 			{Record: "pod:requests_total", Expr: "sum by (pod) (rate(proxy_requests[1m]))"},
 		}})
@@ -97,7 +99,7 @@ func TestAutoscalersGetRightValues(t *testing.T) {
 			{"shop/pods/proxy-0/pod:requests:again", "Pod 2"},
 			{"shop/pods/proxy-0/pod:requests_total", "Pod 2"},
 			{"shop/all:requests", "error: all:requests is a sum of counters, .*"},
-			{"shop/all:requests_total_per_second", "2"},
+			{"shop/merged:requests_total_per_second", "2"},
 
 			{"blog/pods/app=web/queue_length", "web-0=7 web-1=7"},
 			{"blog/pods/app=web/http_requests", "web-0=2 web-1=2"},
@@ -107,6 +109,9 @@ func TestAutoscalersGetRightValues(t *testing.T) {
 			{"shop/gpu_util", "60"},
 			{"shop/gpu_util gpu=1", "20"},
 			{"shop/gpu_util gpu=2", "error: there is no series GPU_UTIL.*"},
+			{"shop/gpu_util pod=trainer-0", "error: the series of GPU_UTIL have the label exported_pod .*"},
+			{"shop/tasks", "2"},
+			{"shop/tasks queue=orders", "1k"},
 			{"shop/queue_length", "error: no target or recording rule .*"},
 			{"shop/queue_length namespace=blog", "error: .*"},
 
@@ -139,6 +144,13 @@ func TestManualsRulesForAutoscalersWorkForIdlePods(t *testing.T) {
 		c.advance(400)
 		c.wantCustom("shop/pods/app=web/pod:latency:p95", "web-0=955m web-1=0 web-2=0")
 		c.wantCustom("shop/pods/app=web/pod:checkouts:rate2m", "web-0=2 web-1=0 web-2=0")
+
+		c.deployWorker("node-1", "shop", "web-4").serves(checkouts)
+		for range 24 {
+			c.wait(10 * time.Second)
+			c.wantCustom("shop/pods/web-4/pod:checkouts:rate2m", "Pod 2|error: .*")
+		}
+		c.wantCustom("shop/pods/web-4/pod:checkouts:rate2m", "Pod 2")
 	}, func(c *churn) { c.addRules("shop", ruleGroup{Name: "autoscaling", Rules: rules}) })
 }
 
@@ -212,6 +224,41 @@ func TestMissingDataDoesNotBlockScalingUp(t *testing.T) {
 		c.wantCustom("shop/jobs.batch/import/backlog", "Job 7")
 		c.autoscale("latency", 1, `{external: {metric: {name: "latency:p50"}, target: {type: Value, value: 1m}}}`)
 		c.wantCustom("shop/latency:p50", "error: .* web-1 is down.*")
+	})
+}
+
+func TestUnreadyBrokerIsMissingFromAQueue(t *testing.T) {
+	t.Parallel()
+	withWorkers(t, func(c *churn, second *application) {
+		c.undeploy(second)
+		second = c.deploy("node-2", "shop", "web-1")
+		second.serves(brokenPage)
+		c.edit("shop/web-1", func(p *core.Pod) { p.OwnerReferences = ownedBy("web-1", "StatefulSet", "web").OwnerReferences })
+		for range 30 {
+			c.wait(10 * time.Second)
+			c.wantCustom("shop/queue_length", "error: .* web-1 .*")
+		}
+		c.wantCustom("shop/http_requests", "2")
+	})
+}
+
+func TestOwnTargetsDoNotHideSharedSeries(t *testing.T) {
+	t.Parallel()
+	withShares(t, func(c *churn, _ *application) {
+		c.deployWorker("node-1", "shop", "queue-0").serves(fixed(`aws_depth{queue="mine"} 1` + "\n"))
+		c.advance(400)
+		c.wantCustom("shop/aws_depth", "1")
+		c.wantCustom("shop/aws_depth queue=orders", "5")
+		c.wantCustom("shop/ingress_requests ingress=typo", "error: there is no series .*")
+
+		unrelated := c.deployWorker("node-2", "shop", "other-0")
+		for i := range 40 {
+			c.wait(5 * time.Second)
+			c.wantCustom("shop/ingress_requests", "4")
+			if i == 0 {
+				c.undeploy(unrelated)
+			}
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -28,6 +29,8 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 		return r.correctYoungContainers(ctx, found)
 	}
 	all := slices.DeleteFunc(found.targets, func(t target) bool { return !found.workloads.has(t.Workload) })
+	showsOwnSeries := found.isLocal && !r.isRecorded(found.candidate) // A pod then has no value if the port that matters is down.
+	all = withoutSpares(all, !showsOwnSeries)
 	if found.isLocal {
 		r.addUnscrapedPods(found, all)
 	} else if r.selected == nil && needsNewPods(found, all) {
@@ -36,7 +39,7 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 	var young []target
 	for _, t := range r.withoutUnselected(all) {
 		switch {
-		case !found.isLocal && !r.isInService(t):
+		case !found.isLocal && !r.isInService(t, found):
 		case !t.isUp:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is down"))
 		case t.beganDown:
@@ -70,7 +73,7 @@ func (r *request) withoutUnselected(all []target) []target {
 
 // isInService reports whether a target counts towards a sum. A pod that is starting, or has long failed, has no share of the
 // work. One that has just become unready may be overloaded, unless its node is down.
-func (r *request) isInService(t target) bool {
+func (r *request) isInService(t target, found *reading) bool {
 	if t.pod == "" {
 		return true
 	}
@@ -78,8 +81,11 @@ func (r *request) isInService(t target) bool {
 	if !ok || pod.Deleting {
 		return false
 	}
-	return pod.Ready || (t.wasUp && !r.isDown(pod.Node))
+	return pod.Ready || holdsState(pod, found) || (t.wasUp && !r.isDown(pod.Node))
 }
+
+// holdsState reports whether a pod has a share of a sum even while it is not ready, as a broker has of a queue's length.
+func holdsState(pod *pods.Pod, found *reading) bool { return pod.Stateful && found.window == 0 }
 
 // isDown reports whether Kubernetes reports a node as down.
 func (r *request) isDown(node string) bool {
@@ -102,15 +108,17 @@ func (r *request) addUnscrapedPods(found *reading, scraped []target) {
 }
 
 // addUnscrapedSuppliers adds a gap for each ready pod that awaits its first scrape. In a rollout, the series of its
-// predecessor have ended already.
+// predecessor have ended already. A job that was never scraped is probably unrelated.
 func (r *request) addUnscrapedSuppliers(found *reading, scraped []target) {
 	type podName struct{ namespace, name string }
 	isScraped := map[podName]bool{}
+	suppliers := r.knownSuppliers(found)
 	for _, t := range scraped {
 		isScraped[podName{t.Namespace, t.pod}] = true
+		suppliers[t.Workload] = t.labels
 	}
-	for pod := range r.podsOf(found.workloads) {
-		isInService := pod.Ready && !pod.Deleting
+	for pod := range r.podsOf(found.workloads.inJobsOf(suppliers)) {
+		isInService := (pod.Ready || holdsState(pod, found)) && !pod.Deleting
 		if !isInService || isScraped[podName{pod.Namespace, pod.Name}] {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // hints caches whether other namespaces have series about a namespace, because the search may query many nodes.
@@ -31,14 +32,15 @@ func newHints() *hints { return bounded.NewMap[hintKey, hint](maxHints, hintLife
 // returns "". An error only costs the hint.
 func (r *request) describeExported(ctx context.Context, found *reading) string {
 	const remedy = "set honorLabels: true in the monitor of their exporter"
-	if r.label != model.NamespaceLabel {
-		exported := "exported_" + r.label
-		ms := found.matchers().With(model.Equal(model.NamespaceLabel, r.namespace), model.Present(exported))
-		if r.hasSeries(query.Within(ctx, r.namespace), ms) {
-			return fmt.Sprintf("the series of %s have the label %s instead of %s; %s", found.metric, exported, r.label, remedy)
+	shares := r.sharesOf(found.candidate)
+	readable := model.AnyOf(model.NamespaceLabel, append(exportersOf(shares), r.namespace)...)
+	for _, label := range r.requestedTargetLabels() {
+		exported := "exported_" + label
+		if r.hasSeries(query.Within(ctx, r.namespace), found.matchers().With(readable, model.Present(exported))) {
+			return fmt.Sprintf("the series of %s have the label %s instead of %s; %s", found.metric, exported, label, remedy)
 		}
 	}
-	if found.hasOwnWorkloads {
+	if found.hasOwnWorkloads || len(shares) > 0 {
 		return ""
 	}
 	for _, m := range r.candidatesAnywhere() {
@@ -48,6 +50,16 @@ func (r *request) describeExported(ctx context.Context, found *reading) string {
 		}
 	}
 	return ""
+}
+
+// requestedTargetLabels returns the labels of the request that a target may have set itself.
+func (r *request) requestedTargetLabels() (all []string) {
+	for _, label := range []string{model.PodLabel, model.ContainerLabel, "service", targets.JobLabel, instanceLabel} {
+		if label == r.label || len(r.series.Only(label)) > 0 {
+			all = append(all, label)
+		}
+	}
+	return all
 }
 
 // candidatesAnywhere returns the candidates that the targets of any namespace have.

@@ -75,9 +75,17 @@ func isAdditive(expr parser.Expr) bool {
 		functions := []string{"rate", "irate", "increase", "sum_over_time", "max_over_time", "last_over_time", "label_replace", "label_join", "vector"}
 		return slices.Contains(functions, e.Func.Name) && isAdditive(e.Args[0])
 	case *parser.BinaryExpr:
+		if e.Op == parser.MUL && (isZero(e.LHS) || isZero(e.RHS)) {
+			return true
+		}
 		_, isByNumber := e.RHS.(*parser.NumberLiteral)
 		grows := slices.Contains([]parser.ItemType{parser.ADD, parser.MUL, parser.LOR, parser.LAND}, e.Op) || (e.Op == parser.DIV && isByNumber)
 		return grows && isAdditive(e.LHS) && isAdditive(e.RHS)
 	}
 	return false
+}
+
+func isZero(expr parser.Expr) bool {
+	number, ok := expr.(*parser.NumberLiteral)
+	return ok && number.Val == 0
 }

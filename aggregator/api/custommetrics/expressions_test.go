@@ -21,6 +21,7 @@ func TestExpressions(t *testing.T) {
 		{`requests * on (pod) group_left (team) info`, targets.Counter, true},
 		{`(requests + requests) or vector(0)`, targets.Counter, true},
 		{`60 * sum(rate(requests[2m]))`, targets.Gauge, true},
+		{`sum(queue) or 0 * (min(up) == 1)`, targets.Gauge, true},
 		{`count(requests)`, targets.Gauge, true},
 		{`requests - requests`, targets.Untyped, false},
 		{`rate(requests[2m]) / rate(requests[2m])`, targets.Gauge, false},

@@ -3,6 +3,7 @@ package custommetrics
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -71,7 +72,7 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	for i := range all {
 		all[i].hasOlderTarget = hasOlderTarget[all[i].Workload]
 	}
-	return withoutSpares(all), nil
+	return all, nil
 }
 
 // ofCurrentPod removes the scrapes of an earlier pod with the same name, as in a StatefulSet.
@@ -113,17 +114,28 @@ func (all scrapes) withoutStart(since int64) scrapes {
 }
 
 // withoutSpares removes the targets that have long been down while another of their pod and job is up. Such a port has no metrics,
-// as with an annotation that names none, or belongs to a sidecar.
-func withoutSpares(all []target) []target {
-	type podJob struct {
+// as with an annotation that names none, or belongs to a sidecar. With comparesPods, a port is no spare if it responds in another pod.
+func withoutSpares(all []target, comparesPods bool) []target {
+	type member struct {
 		routing.Workload
-		pod string
+		name string
 	}
-	responds := map[podJob]bool{}
+	respondingPods := map[member]bool{}
+	respondingPorts := map[member]bool{}
 	for _, t := range all {
 		if t.isUp && t.pod != "" {
-			responds[podJob{t.Workload, t.pod}] = true
+			respondingPods[member{t.Workload, t.pod}] = true
+			respondingPorts[member{t.Workload, t.port()}] = comparesPods
 		}
 	}
-	return slices.DeleteFunc(all, func(t target) bool { return !t.isUp && !t.wasUp && responds[podJob{t.Workload, t.pod}] })
+	return slices.DeleteFunc(all, func(t target) bool {
+		isLongDown := !t.isUp && !t.wasUp
+		return isLongDown && respondingPods[member{t.Workload, t.pod}] && !respondingPorts[member{t.Workload, t.port()}]
+	})
+}
+
+// port returns the port of the target's instance, or "".
+func (t *target) port() string {
+	_, port, _ := net.SplitHostPort(t.labels.Get(instanceLabel))
+	return port
 }

@@ -30,7 +30,9 @@ type reading struct {
 	isAdditive bool
 	// window is the time whose samples count. It is 0 for a gauge.
 	window time.Duration
-	// workloads supply the series. With hasOwnWorkloads, their targets belong to the objects themselves.
+	// inputs select the scraped series that the sums are derived from.
+	inputs []model.Matchers
+	// workloads supply those series. With hasOwnWorkloads, their targets belong to the objects themselves.
 	workloads       workloadSet
 	hasOwnWorkloads bool
 	duplicates      duplicates
@@ -67,11 +69,13 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		if mayBeCounter && len(found.sums) > 0 {
 			return nil, query.Errorf(query.Incomplete, "%s is new, and its type will be known within a minute", m.metric)
 		}
-		hasTargets := areKnown && found.hasOwnWorkloads
-		hasGap := r.firstGap(found) != nil
-		exists := len(found.sums) > 0 || hasTargets || hasGap
-		if exists {
-			return found, r.checkWorkloads(ctx, found)
+		lacksSamples := r.firstGap(found) != nil
+		if err := r.checkWorkloads(ctx, found); err != nil {
+			return nil, err
+		}
+		hasFailingTarget := found.hasOwnWorkloads && r.firstGap(found) != nil && len(r.knownSuppliers(found)) > 0
+		if len(found.sums) > 0 || lacksSamples || hasFailingTarget {
+			return found, nil
 		}
 		first = cmp.Or(first, found)
 		onlySharedHasTargets := m.isShared && len(found.workloads) > 0 && len(first.workloads) == 0
@@ -82,7 +86,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 	if first == nil {
 		return nil, query.Errorf(query.NotFound, "%s is a gauge, which has no rate; request that name", candidates[0].metric)
 	}
-	return first, r.checkWorkloads(ctx, first)
+	return first, nil
 }
 
 // plan returns an empty reading of a candidate, or nil if the type of its metric rules it out. It sends no request.

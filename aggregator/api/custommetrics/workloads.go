@@ -1,10 +1,12 @@
 package custommetrics
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -29,10 +31,15 @@ func (r *request) findWorkloads(ctx context.Context, found *reading) error {
 			return err
 		}
 		inputs = of.Stored // They lack the matchers of the objects, whose label the rule may set.
-		found.window = min(of.Back, MaxWindow)
 		found.isAdditive = !slices.ContainsFunc(of.Exprs, func(in recording.Input) bool { return !isAdditive(in.Expr) })
+		found.window = min(of.Back, MaxWindow)
+		if found.isAdditive && of.Back > 0 { // The rule's last value may be an interval old.
+			rule := r.rules.Matching(found.matchers())[0]
+			found.window = min(of.Back+cmp.Or(rule.Interval, time.Minute), MaxWindow)
+		}
 	}
 	inputs = slices.DeleteFunc(inputs, func(ms model.Matchers) bool { return !catalog.MayBeScraped(ms) })
+	found.inputs = inputs
 	found.workloads = workloadSet{}
 	for _, ms := range inputs {
 		if err := r.addWorkloads(ctx, found.workloads, ms); err != nil {
@@ -107,6 +114,29 @@ func (r *request) podsOf(workloads workloadSet) iter.Seq2[*pods.Pod, []*targets.
 			}
 		}
 	}
+}
+
+// knownSuppliers returns the workloads of a reading that have served one of its inputs. The metrics of the others are unknown.
+func (r *request) knownSuppliers(found *reading) workloadSet {
+	known := maps.Clone(found.workloads)
+	maps.DeleteFunc(known, func(w routing.Workload, _ labels.Labels) bool {
+		return !slices.ContainsFunc(found.inputs, func(ms model.Matchers) bool {
+			_, hasServed := r.Router.TypeOf(w, ms.Required(model.NameLabel))
+			return hasServed
+		})
+	})
+	return known
+}
+
+// inJobsOf returns the workloads that share a job with one of some others.
+func (all workloadSet) inJobsOf(others workloadSet) workloadSet {
+	jobs := map[routing.Workload]bool{}
+	for w := range others {
+		jobs[w.WholeJob()] = true
+	}
+	found := maps.Clone(all)
+	maps.DeleteFunc(found, func(w routing.Workload, _ labels.Labels) bool { return !jobs[w.WholeJob()] })
+	return found
 }
 
 func (all workloadSet) has(s routing.Workload) bool {

@@ -15,12 +15,16 @@ const minContainerSlots = 3
 // from the last two scrapes. A recording rule cannot be corrected.
 func (r *request) correctYoungTargets(ctx context.Context, found *reading, young []target) error {
 	isRecorded := r.isRecorded(found.candidate)
+	minAge := found.window
+	if !found.isAdditive { // A quantile or a ratio is right sooner.
+		minAge = found.window * 3 / 4
+	}
 	var pods []string
 	for _, t := range young {
 		// In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
 		needsCorrection := found.isLocal || !t.hasOlderTarget
 		switch {
-		case needsCorrection && isRecorded && t.age < found.window*3/4:
+		case needsCorrection && isRecorded && t.age < minAge:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
 		case t.scrapes < 2 && (needsCorrection || found.isAdditive):
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "awaits its second scrape"))

@@ -33,6 +33,8 @@ type Pod struct {
 	Created, Started uint32
 	// Ready is its condition of that name. Deleting is set while it terminates.
 	Ready, Deleting bool
+	// Stateful is set if a StatefulSet controls it.
+	Stateful bool
 
 	// running is false for a pod that is pending or finished. Only its names and its node are set.
 	running bool
@@ -48,6 +50,12 @@ func (p *Pod) HasEnded(start int64) bool { return p.Ended != 0 && start <= int64
 // Kubernetes' pkg/kubelet).
 func uidOf(p *corev1.Pod) string {
 	return cmp.Or(p.Annotations[corev1.MirrorPodAnnotationKey], string(p.UID))
+}
+
+// isStateful computes Pod.Stateful.
+func isStateful(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	return owner != nil && owner.Kind == "StatefulSet"
 }
 
 // isReady computes Pod.Ready.

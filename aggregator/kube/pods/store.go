@@ -117,6 +117,7 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 	kept.Created = seconds(&p.CreationTimestamp)
 	kept.Started = startedIn(p)
 	kept.Ready = isReady(p)
+	kept.Stateful = isStateful(p)
 	kept.Deleting = p.DeletionTimestamp != nil
 	kept.Containers = s.interner.shared(runningIn(p))
 	if kept.Containers == "" {

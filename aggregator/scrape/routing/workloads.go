@@ -40,16 +40,17 @@ func (r *Router) Workloads(ctx context.Context, namespace string, ms model.Match
 		switch {
 		case chance == likely:
 			found[workload] = g.Labels
-			servingJobs[workload.job()] = true
+			servingJobs[workload.WholeJob()] = true
 		case g.Fixed == targets.FixedAll && s.jobs.IsEmpty(workload.Namespace, workload.Job, g.Pod): // Annotated pods honour labels.
 			found[workload] = g.Labels
 		}
 	}
-	maps.DeleteFunc(found, func(workload Workload, _ labels.Labels) bool { return !servingJobs[workload.job()] })
+	maps.DeleteFunc(found, func(workload Workload, _ labels.Labels) bool { return !servingJobs[workload.WholeJob()] })
 	return found, nil
 }
 
-func (w Workload) job() Workload { return Workload{Namespace: w.Namespace, Job: w.Job} }
+// WholeJob returns the workload without its name.
+func (w Workload) WholeJob() Workload { return Workload{Namespace: w.Namespace, Job: w.Job} }
 
 // TypeOf returns the type that a workload declares for a metric, and whether it is known to have served the metric.
 func (r *Router) TypeOf(w Workload, metric string) (_ targets.ValueType, hasServed bool) {

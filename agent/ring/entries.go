@@ -64,7 +64,7 @@ func (all entryList) scan(r nameRange, visit func(entry) bool) error {
 	return nil
 }
 
-// A storedBlock is the [entryReader] of a block in the store. A read error marks the store as broken, so that the
+// A storedBlock is the [entryReader] of a block in the store. It changes the bounds of its iterator. A read error marks the store as broken, so that the
 // writer checks it and sets it aside if necessary.
 type storedBlock struct {
 	store *store
@@ -75,7 +75,12 @@ type storedBlock struct {
 func (b storedBlock) scan(r nameRange, visit func(entry) bool) error {
 	prefix := append(chunkPrefix(b.seq), r.prefix...)
 	first := append(chunkPrefix(b.seq), r.first()...)
-	for b.it.SeekGE(first); b.it.Valid() && bytes.HasPrefix(b.it.Key(), prefix); b.it.Next() {
+	if !bytes.HasPrefix(first, prefix) {
+		return nil
+	}
+	// Before it seeks forward, Pebble tries up to four steps, and loads the blocks of those values. New bounds prevent that.
+	b.it.SetBounds(first, keyAfter(prefix))
+	for b.it.First(); b.it.Valid(); b.it.Next() {
 		if b.store.closing.Load() {
 			return cmp.Or(b.store.broken(), errClosed)
 		}
@@ -89,4 +94,14 @@ func (b storedBlock) scan(r nameRange, visit func(entry) bool) error {
 		b.store.fail(err)
 	}
 	return err
+}
+
+// keyAfter returns the first key after all that have a prefix. The prefix must have a byte below 0xff.
+func keyAfter(prefix []byte) []byte {
+	end := slices.Clone(prefix)
+	for end[len(end)-1] == 0xff {
+		end = end[:len(end)-1]
+	}
+	end[len(end)-1]++
+	return end
 }

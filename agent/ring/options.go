@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 )
 
 // options returns Pebble's options for a small store that is mostly idle.
@@ -32,6 +33,9 @@ func options(s *store, l listener) *pebble.Options {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { s.fail(fmt.Errorf("damaged: %s: %w", i.Path, i.Details)) },
 		},
 	}
+	// Queries skip most columns, which a speculative readahead would read.
+	o.Local.ReadaheadConfig = objstorageprovider.NewReadaheadConfig()
+	o.Local.ReadaheadConfig.Set(objstorageprovider.SysReadahead, objstorageprovider.NoReadahead)
 	for i := range o.TargetFileSizes {
 		o.TargetFileSizes[i] = 1 << 20
 		// Larger blocks have less overhead, but Pebble tries to flip each bit of a

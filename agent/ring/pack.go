@@ -113,8 +113,9 @@ func (all entryList) unpacked() (result entryList, failed error) {
 	return result, cmp.Or(failed, err)
 }
 
-// A packScan reads the packs of blocks, and reuses its memory.
+// A packScan reads the packs of blocks for one query, and reuses its memory.
 type packScan struct {
+	filter      podFilter
 	directories []packDirectory
 	reader      chunk.PackReader
 }
@@ -128,7 +129,7 @@ type packDirectory struct {
 // and is valid during the call. If a pack is unreadable, run reads the others and then returns its error.
 func (s *packScan) run(from entryReader, q *model.Query, columns chunk.ColumnSet, visit func([]byte) bool) error {
 	failed := s.readDirectories(from)
-	selects := podFilter(q)
+	selects := func(n chunk.Names) bool { return s.filter.selects(q, n) }
 	for _, d := range s.directories {
 		if err := s.readPack(from, d, selects, columns); err != nil {
 			failed = cmp.Or(failed, err)
@@ -175,19 +176,4 @@ func (s *packScan) readPack(from entryReader, d packDirectory, selects func(chun
 		}
 	}
 	return nil
-}
-
-// podFilter returns a function that reports whether a query selects a pod.
-func podFilter(q *model.Query) func(chunk.Names) bool {
-	needsStrings := q.Span != model.PodSpan{} || q.Where.Constrains(model.NamespaceLabel) || q.Where.Constrains(model.PodLabel)
-	return func(n chunk.Names) bool {
-		if q.Namespace != "" && q.Namespace != string(n.Namespace) || q.Pod != "" && q.Pod != string(n.Name) {
-			return false
-		}
-		if !needsStrings {
-			return true
-		}
-		namespace, name := string(n.Namespace), string(n.Name)
-		return q.Span.Has(namespace, name) && q.Where.Pod(namespace, name)
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -253,10 +254,24 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 			return err
 		}
 	}
+	if p.Reduction != nil {
+		groups = reduceGroups(groups, p.Reduction)
+		at = p.Reduction.At
+	}
 	if err := addGroups(set, groups, at); err != nil {
 		return err
 	}
 	return q.reportMissing(p.coverage(), set)
+}
+
+// reduceGroups returns groups with one step each.
+func reduceGroups(groups cache.Groups, r *plan.Reduction) cache.Groups {
+	reduced := make(cache.Groups, len(groups))
+	var buffer []aggregate.Point
+	for l, steps := range groups {
+		reduced[l] = []float64{r.Value(steps, &buffer)}
+	}
+	return reduced
 }
 
 // addGroups adds a series for each group to the set, in the order of their labels.

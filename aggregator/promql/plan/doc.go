@@ -8,6 +8,7 @@
 //	top.go         topk and bottomk
 //	comparison.go  a comparison with a number, which lets nodes omit series and groups
 //	ratio.go       a compared quotient, which lets nodes omit groups of both operands
+//	reduction.go   a function of a subquery that is one pushdown
 //	workloads.go   the join with workloads
 //	objects.go     an aggregation of series about Kubernetes objects
 //	sides.go       a filter whose result narrows the other side of its operator

@@ -121,6 +121,7 @@ func (p *planner) rewrite(e parser.Expr, at seriesset.Steps) parser.Expr {
 				x.Args[i] = p.rewrite(x.Args[i], at)
 			}
 		}
+		return p.reduce(x, at)
 	case *parser.SubqueryExpr:
 		if inner, ok := p.within(x, at); ok {
 			x.Expr = p.rewrite(x.Expr, inner)

@@ -28,6 +28,8 @@ type Pushdown struct {
 	Top int
 	// Machines is set if Text is also evaluated over the scraped series, whose groups are merged with those of Op.
 	Machines bool
+	// Reduction, if not nil, is applied last.
+	Reduction *Reduction
 }
 
 // groupsByNode reports whether one node computes the whole of each group. A machine may have the labels of a node.

@@ -85,6 +85,7 @@ func (r *request) isInService(t target, found *reading) bool {
 }
 
 // holdsState reports whether a pod has a share of a sum even while it is not ready, as a broker has of a queue's length.
+// A pending pod does not count: if it cannot be scheduled, it would keep its own autoscaler from scaling down.
 func holdsState(pod *pods.Pod, found *reading) bool { return pod.Stateful && found.window == 0 }
 
 // isDown reports whether Kubernetes reports a node as down.

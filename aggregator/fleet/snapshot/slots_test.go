@@ -33,7 +33,7 @@ func TestSlots(t *testing.T) {
 		}
 		until(slot, 300*time.Second)
 		if rounds, _ := f.count(); rounds > 1 { // the one that had been planned
-			t.Errorf("%d rounds, and nobody subscribes any more", rounds)
+			t.Errorf("%d rounds after the last subscription", rounds)
 		}
 	})
 }

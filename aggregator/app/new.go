@@ -283,7 +283,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
 	}
 
-	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
+	a.work, pages = append(a.work, keeper.Run, newest.Run), append(pages, keeper.Page())
 
 	slots := members.search.thenSlots(newest)
 	if cache := a.fleet.Cache; cache != nil {

@@ -226,19 +226,19 @@ func TestSmallFleetHasACacheOnlyWhileItIsRead(t *testing.T) {
 	withChurn(t, 3, 1, func(c *churn) {
 		n := c.nodes["node-1"]
 		m := n.meter(n.handler)
-		wantSnapshots := func(want int) {
+		wantSnapshots := func(want int) { // in five minutes
 			t.Helper()
 			m.take()
-			c.wait(time.Minute)
+			c.wait(5 * time.Minute)
 			if got := m.take()[wire.LatestPath].requests; got != want {
-				t.Errorf("at %d s, a minute has had %d requests for the newest values, want %d", c.second(), got, want)
+				t.Errorf("at %d s, five minutes have had %d requests for the newest values, want %d", c.second(), got, want)
 			}
 		}
 		for range 2 {
-			wantSnapshots(0)
+			wantSnapshots(4)
 			c.compareCached()
 			c.wait(30 * time.Second)
-			wantSnapshots(4)
+			wantSnapshots(20)
 			m.take()
 			for _, path := range cachedPaths {
 				c.all[0].respondWithin(c.t.Context(), path)

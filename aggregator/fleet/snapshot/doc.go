@@ -13,7 +13,7 @@
 //	snapshot.go   the entry points, and which of them wait
 //	round.go      one query to all nodes
 //	prefetch.go   rounds for a slot that is not visible yet
-//	slots.go      subscriptions to every slot
+//	slots.go      subscriptions to every slot, and rounds without a request
 //	table.go      the state of each node
 //	fetch.go      the request to one node
 //	due.go        the slot to request from a node with another sampling interval

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // Slots yields the view of each slot once, as soon as the slot is visible. It starts with
@@ -40,6 +41,24 @@ func (s *Snapshot) Slots(ctx context.Context) iter.Seq[*View] {
 			next.Stop()
 		}
 	}
+}
+
+// maxIdleTime is a little more than the usual interval of rules, whose rounds then suffice.
+const maxIdleTime = 75 * time.Second
+
+// Run starts a round whenever there has been none for [maxIdleTime], until ctx ends. The first request after an idle time
+// can then report since when a node has been down.
+func (s *Snapshot) Run(ctx context.Context) {
+	for sleep.For(ctx, max(maxIdleTime-s.idleTime(), s.resolution)) {
+		if s.idleTime() >= maxIdleTime {
+			s.inTime(ctx)
+		}
+	}
+}
+
+// idleTime returns the time since the newest view became visible.
+func (s *Snapshot) idleTime() time.Duration {
+	return time.Since(model.VisibleFrom(s.current.Load().slot, s.resolution))
 }
 
 // inTime calls Current, and waits for at most one slot.

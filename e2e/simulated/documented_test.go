@@ -86,6 +86,9 @@ func documentedQueries(t *testing.T) (all []documented) {
 		case file == "docs/reference/alerts.md": // Package rule has a scenario for each of these.
 		case filepath.Ext(file) == ".md":
 			for _, text := range queriesIn(string(read(file))) {
+				if file == "docs/autoscaling.md" && strings.Contains(text, `job="shop/web"`) {
+					continue // TestManualsRulesForAutoscalersWorkForIdlePods runs these on scraped series.
+				}
 				all = append(all, documented{file: file, text: text, name: text})
 			}
 		case filepath.Ext(file) == ".json" && filepath.Base(filepath.Dir(file)) == "grafana":

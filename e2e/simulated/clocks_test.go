@@ -35,9 +35,11 @@ func skewed(seconds int64, want ...string) script {
 		f.run(f.nodes["node-1"], "shop/cart/1", "app")
 		f.run(f.nodes["node-2"], "shop/till/1", "app")
 		f.begin()
-		f.until(107)
-		for _, a := range f.all {
-			a.show("shop/cart") // only who asks slot after slot has nodes asked ahead
+		for _, second := range []int64{92, 107} { // Only steady traffic lets aggregators prefetch.
+			f.until(second)
+			for _, a := range f.all {
+				a.show("shop/cart")
+			}
 		}
 		for i, w := range want {
 			f.until(int64(122 + 15*i))
@@ -64,7 +66,7 @@ func TestClocks(t *testing.T) {
 		"40 s ahead":       skewed(40, "app 100m 64Mi @110 20s", "app 100m 64Mi @120 10s"),
 		"an hour ahead":    skewed(3600, ahead, ahead),
 		"1 s behind":       skewed(-1, "app 100m 64Mi @110 20s", "app 100m 64Mi @120 10s"),
-		"20 s behind":      skewed(-20, "app 100m 64Mi @90 10s", "app 100m 64Mi @90 10s"),
+		"20 s behind":      skewed(-20, "app 100m 64Mi @80 20s", "app 100m 64Mi @90 10s"),
 		"40 s behind":      skewed(-40, "app 100m 64Mi @60 10s", "app 100m 64Mi @80 20s"),
 		"an hour behind":   skewed(-3600, behind, behind),
 		"a century behind": skewed(-100*365*86400, long, long),

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -22,9 +23,22 @@ var buildFleet = sync.OnceValues(func() (string, error) {
 	return program, child.Build(context.Background(), program, "../../fleet")
 })
 
+// moveToNoon gives the tests, the demo and the browser a time zone in which it is noon. The demo's nightly incidents are
+// otherwise part of the last hour at some times of day. The sign of these names is as in POSIX: Etc/GMT+1 is behind UTC.
+func moveToNoon() error {
+	zone, err := time.LoadLocation(fmt.Sprintf("Etc/GMT%+d", time.Now().UTC().Hour()-12))
+	if err != nil {
+		return err
+	}
+	time.Local = zone
+	return os.Setenv("TZ", zone.String())
+}
+
 func TestMain(m *testing.M) {
-	var err error
-	programDir, err = os.MkdirTemp("", "rollcall-web-")
+	err := moveToNoon()
+	if err == nil {
+		programDir, err = os.MkdirTemp("", "rollcall-web-")
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

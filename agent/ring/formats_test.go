@@ -82,6 +82,13 @@ func (r *transcript) addSeries(s *query.Series) {
 	}
 }
 
+func (r *transcript) addRuns(s *query.RunSeries, columns []model.Metric) {
+	var points columnar.Series
+	points.Reset("", columns)
+	points.AddRuns(s.Runs)
+	r.addSeries(&query.Series{Entity: s.Entity, Series: &points})
+}
+
 // transcriptOf runs a query in each way in which an agent reads samples.
 func transcriptOf(t *testing.T, from ring.Reader, q model.Query) (r transcript) {
 	check := func(err error) {
@@ -90,7 +97,8 @@ func transcriptOf(t *testing.T, from ring.Reader, q model.Query) (r transcript) 
 		}
 	}
 	chunks := func(q model.Query) iter.Seq2[[]byte, error] { return from.Chunks(t.Context(), q) }
-	_, err := query.ReadBlocks(q, chunks(q), q.Metrics.List(), r.addSeries)
+	blocks := query.Blocks{Query: q, Columns: q.Metrics.List()}
+	_, err := blocks.Read(chunks(q), func(s *query.RunSeries) { r.addRuns(s, blocks.Columns) })
 	check(err)
 	check(new(query.Stored{Chunks: chunks}).Read(query.Request{Query: q}, q.Metrics.List(), func(series *query.Reader) error {
 		for s := range series.Series() {

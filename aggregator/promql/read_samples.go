@@ -46,7 +46,7 @@ func (q *querier) selectRange(ctx context.Context, req query.Request, needed sum
 
 // intervalsOf appends the intervals of one of a reader's series to dst. The newest values are fetched once per
 // interval of the aggregator, so they must last that long even if the node's interval is shorter.
-func (q *querier) intervalsOf(dst aggregate.Intervals, r *query.Reader, s *query.Series) aggregate.Intervals {
+func (q *querier) intervalsOf(dst aggregate.Intervals, r *query.Reader, s *query.RunSeries) aggregate.Intervals {
 	dst = summary.Intervals(dst, s)
 	if r.Latest() {
 		for i := range dst {

@@ -86,7 +86,7 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Re
 	if s.Family.IsPerCore() {
 		cores = q.cores(ctx)
 	}
-	for found := range series.Series() {
+	for found := range series.Runs() {
 		if s.Of&found.Kind == 0 {
 			continue
 		}
@@ -119,7 +119,7 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Re
 		if err := set.Reserve(int64(len(points)) * seriesset.PointBytes); err != nil {
 			return err
 		}
-		l := s.Family.Labels(&b, found)
+		l := s.Family.Labels(&b, &found.Entity)
 		first := len(set.Series)
 		var err error
 		if d := s.Family.Derived; d != nil {

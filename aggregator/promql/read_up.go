@@ -41,7 +41,7 @@ func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *stora
 		if q.points.Add(int64(len(points))) > int64(q.cfg.MaxSamples) {
 			return &TooManySamplesError{q.cfg.MaxSamples}
 		}
-		l := s.Family.Labels(&b, &query.Series{Node: name, Kind: model.Nodes})
+		l := s.Family.Labels(&b, &query.Entity{Node: name, Kind: model.Nodes})
 		first := len(set.Series)
 		if err := cmp.Or(set.Reserve(int64(cap(points))*seriesset.PointBytes), set.Add(seriesset.Sampled(l, points))); err != nil {
 			return err
@@ -212,7 +212,7 @@ func (q *querier) measurements(ctx context.Context, set *seriesset.Set, run node
 	var covered coverage.Coverage
 	err := run(func(series *query.Reader) error {
 		a := series.Result()
-		for found := range series.Series() {
+		for found := range series.Runs() {
 			n := q.newNodeHistory()
 			n.points = summary.Measurements(nil, found, model.Measured)
 			n.ended = a.Ended[found.Node] * 1000

@@ -87,7 +87,7 @@ func (h *handler) sumOnNodes(c *gin.Context, a *response) (served bool) {
 func (r *renderer) namespaces(a *response, totals iter.Seq[*sum.Total]) {
 	r.buf = append(r.buf, `{"namespaces":[`...)
 	var bins columnar.Bins
-	var slots, steps columnar.Series
+	var steps columnar.Series
 	first := true
 	for t := range totals {
 		if !strings.Contains(t.Namespace, r.choice.text) {
@@ -97,14 +97,14 @@ func (r *renderer) namespaces(a *response, totals iter.Seq[*sum.Total]) {
 		r.buf = append(r.buf, `{"name":`...)
 		r.name(t.Namespace)
 		r.buf = strconv.AppendInt(append(r.buf, `,"pods":`...), int64(t.Pods), 10)
-		points := t.Slots(&slots)
 		if r.step > 0 {
 			bins.Reset("", r.step, r.agg, r.metrics)
-			bins.AddSeries(points)
-			points = &steps
-			bins.Points(points)
+			t.Downsample(&bins)
+			bins.Points(&steps)
+			r.points(&steps)
+		} else {
+			r.points(t.Slots())
 		}
-		r.points(points)
 		r.buf = append(r.buf, '}')
 		r.flush(false)
 		if r.failed != nil {

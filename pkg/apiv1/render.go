@@ -102,7 +102,7 @@ func (r *renderer) pods(a *response) {
 		}
 	}
 	if q := &a.request; !open && a.hasState() && strings.Contains(q.Namespace+"/"+q.Pod, r.choice.text) {
-		r.begin(&query.Series{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod, Series: new(columnar.Series)}, a)
+		r.begin(&query.Series{Entity: query.Entity{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod}, Series: new(columnar.Series)}, a)
 		open, a.total = true, 1
 	}
 	if open {

@@ -77,7 +77,7 @@ type columnReader struct {
 }
 
 // open finds the columns of a chunk.
-func (r *columnReader) open(c Chunk) error {
+func (r *columnReader) open(c *Chunk) error {
 	in := input{rest: c.body}
 	r.header = c.Header
 	r.slots = int(c.slots())
@@ -149,7 +149,12 @@ func (r *columnReader) readLines(t *Table, slots bitmap) error {
 		lines = lines[:n]
 	}
 	t.Lines = lines
-	r.rows += len(lines)
+	return r.addRows(len(lines))
+}
+
+// addRows counts decoded rows, and fails if the chunk has too many.
+func (r *columnReader) addRows(n int) error {
+	r.rows += n
 	if r.rows > maxColumnRows {
 		return corrupt("more than %d rows", maxColumnRows)
 	}
@@ -162,32 +167,82 @@ func (r *columnReader) readValues(t *Table, columns []model.Metric) error {
 	t.Values = slices.Grow(t.Values, size)[:size]
 	clear(t.Values)
 	for i, m := range columns {
-		if !r.decodeMetric(t, m) {
-			return corrupt("%v of %q in block %d", m, t.Name, r.header.Block)
+		if err := r.decodeMetric(t.Name, m, len(t.Lines)); err != nil {
+			return err
+		}
+		if m == model.Measured {
+			for row := range r.strip.values {
+				r.strip.values[row] += uint64(t.Lines[row].Slot)
+			}
 		}
 		t.setColumn(i, len(columns), &r.strip)
 	}
 	return nil
 }
 
-// decodeMetric sets r.strip to a metric of the current entity, and reports whether that is valid. Absent values are undefined.
-func (r *columnReader) decodeMetric(t *Table, m model.Metric) bool {
-	if !r.strip.decode(r.stripOf(m, t.Name), len(t.Lines)) {
-		return false
-	}
-	values := r.strip.values
-	switch {
-	case m == model.Measured:
-		for i, l := range t.Lines[:len(values)] {
-			values[i] += uint64(l.Slot)
-		}
-	case m == model.Usage && len(values) > 0:
-		if !r.workingSet.decode(r.stripOf(model.WorkingSet, t.Name), len(values)) {
+// isDense reports whether each of some metrics of the current entity is present in all its rows, or in none.
+func (r *columnReader) isDense(name string, columns []model.Metric) bool {
+	for _, m := range columns {
+		if isPartial(r.stripOf(m, name)) {
 			return false
 		}
-		for i, v := range r.workingSet.values {
-			values[i] += v
+	}
+	return true
+}
+
+// readRun returns some metrics of the current entity, which must be dense and have a row in each slot. Has is 0 if it has none.
+func (r *columnReader) readRun(t *Table, columns []model.Metric, buffer *RunBuffer) (Run, error) {
+	if err := r.addRows(r.slots); err != nil {
+		return Run{}, err
+	}
+	run := buffer.NewRun(RunHead{From: r.header.Block, Interval: int64(t.Interval), Start: t.Start}, r.slots, len(columns))
+	for i, m := range columns {
+		if err := r.decodeMetric(t.Name, m, r.slots); err != nil {
+			return Run{}, err
 		}
+		if len(r.strip.values) == 0 {
+			continue
+		}
+		run.Has |= 1 << i
+		if m == model.Measured {
+			addSlots(run.Column(i), r.strip.values, run.From, run.Interval)
+		} else {
+			copy(run.Column(i), r.strip.values)
+		}
+	}
+	return run, nil
+}
+
+// addSlots sets each time to the sum of its offset and its slot.
+func addSlots(times, offsets []uint64, slot, interval int64) {
+	times = times[:len(offsets)]
+	for i, offset := range offsets {
+		times[i] = offset + uint64(slot)
+		slot += interval
+	}
+}
+
+// decodeMetric sets r.strip to a metric of the current entity. Absent values are undefined, and times of measurement are
+// offsets from their slots.
+func (r *columnReader) decodeMetric(name string, m model.Metric, rows int) error {
+	valid := r.strip.decode(r.stripOf(m, name), rows)
+	if valid && m == model.Usage && len(r.strip.values) > 0 {
+		valid = r.addWorkingSet(name)
+	}
+	if !valid {
+		return corrupt("%v of %q in block %d", m, name, r.header.Block)
+	}
+	return nil
+}
+
+// addWorkingSet turns r.strip from the stored form of the usage into its values. It reports whether the working set is valid.
+func (r *columnReader) addWorkingSet(name string) bool {
+	values := r.strip.values
+	if !r.workingSet.decode(r.stripOf(model.WorkingSet, name), len(values)) {
+		return false
+	}
+	for i, v := range r.workingSet.values {
+		values[i] += v
 	}
 	return true
 }

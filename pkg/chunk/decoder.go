@@ -41,6 +41,7 @@ type Decoder struct {
 	wants func(name string) bool
 
 	tables []Table
+	runs   []Run
 
 	// The other fields are for chunks by column.
 	byColumn bool
@@ -69,7 +70,7 @@ func (d *Decoder) Reset(c Chunk) {
 	}
 	d.byColumn = c.format == Columns
 	if d.byColumn {
-		d.err = d.resetColumns(c)
+		d.err = d.resetColumns(&c)
 	}
 }
 

@@ -11,14 +11,9 @@ import (
 // excludes has no values, and has lines only if allLines is set. After an error, the tables are those of the earlier entities.
 func (d *Decoder) readColumns(columns []model.Metric, allLines bool) error {
 	for r := d.columns; r.more(); {
-		n := len(d.tables)
-		if n == maxEntities {
-			return corrupt("more than %d entities", maxEntities)
-		}
-		grown := slices.Grow(d.tables, 1)[:n+1] // reuses an earlier table's memory
-		t := &grown[n]
-		slots, err := r.next(t)
-		wanted := d.wants == nil || d.wants(t.Name)
+		complete := len(d.tables)
+		t, slots, err := d.nextEntity()
+		wanted := err == nil && (d.wants == nil || d.wants(t.Name))
 		if err == nil && (wanted || allLines) {
 			err = r.readLines(t, slots)
 		}
@@ -26,14 +21,26 @@ func (d *Decoder) readColumns(columns []model.Metric, allLines bool) error {
 			err = r.readValues(t, columns)
 		}
 		if err != nil {
+			d.tables = d.tables[:complete]
 			return err
 		}
-		d.tables = grown
 	}
 	return nil
 }
 
-func (d *Decoder) openColumns(c Chunk) error {
+// nextEntity advances to the next entity of the open chunk, and adds an empty table for it. It also returns the entity's slots.
+func (d *Decoder) nextEntity() (*Table, bitmap, error) {
+	n := len(d.tables)
+	if n == maxEntities {
+		return nil, nil, corrupt("more than %d entities", maxEntities)
+	}
+	d.tables = slices.Grow(d.tables, 1)[:n+1] // reuses an earlier table's memory
+	t := &d.tables[n]
+	slots, err := d.columns.next(t)
+	return t, slots, err
+}
+
+func (d *Decoder) openColumns(c *Chunk) error {
 	if d.columns == nil {
 		d.columns = new(columnReader)
 	}
@@ -42,7 +49,7 @@ func (d *Decoder) openColumns(c Chunk) error {
 }
 
 // columnTables implements [Decoder.Tables] for a chunk by column.
-func (d *Decoder) columnTables(c Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
+func (d *Decoder) columnTables(c *Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
 	if err := d.openColumns(c); err != nil {
 		return nil, err
 	}
@@ -61,7 +68,7 @@ type rowCursor struct {
 }
 
 // resetColumns implements [Decoder.Reset] for a chunk by column.
-func (d *Decoder) resetColumns(c Chunk) error {
+func (d *Decoder) resetColumns(c *Chunk) error {
 	if err := d.openColumns(c); err != nil {
 		return err
 	}

@@ -113,6 +113,9 @@ func appendDeltas(dst []byte, deltas []uint64, width int) []byte {
 	return dst
 }
 
+// isPartial reports whether an encoded strip has values in only some rows.
+func isPartial(strip []byte) bool { return len(strip) > 0 && strip[0]&partialFlag != 0 }
+
 // A strip is a decoded one. Its memory is reused for the next.
 type strip struct {
 	// values has an element for each row, which is 0 if it is absent. It is empty if all are.
@@ -147,15 +150,20 @@ func (s *strip) decode(b []byte, rows int) bool {
 	s.values[0] = v
 	later := s.values[1:n]
 	s.readDeltas(&in, later, head&sparseFlag != 0)
-	shift := head >> flagBits
-	for i, d := range later {
-		v += unzigzag(d) << shift
-		later[i] = v
-	}
+	accumulate(later, v, head>>flagBits)
 	if s.present != nil {
 		s.present.spread(s.values)
 	}
 	return !in.failed
+}
+
+// accumulate replaces each delta by its value. v is the value before the first.
+func accumulate(deltas []uint64, v uint64, shift byte) {
+	factor := uint64(1) << shift
+	for i, d := range deltas {
+		v += unzigzag(d) * factor
+		deltas[i] = v
+	}
 }
 
 // readDeltas reads the rest of a strip.
@@ -184,12 +192,7 @@ func (s *strip) unpack(in *input, deltas []uint64) {
 	}
 	s.padded = append(s.padded[:0], packed...)
 	s.padded = binary.LittleEndian.AppendUint64(s.padded, 0)
-	padded := s.padded
-	mask := uint64(1)<<width - 1
-	for i := range deltas {
-		bit := uint(i) * width
-		deltas[i] = binary.LittleEndian.Uint64(padded[bit/8:bit/8+8]) >> (bit % 8) & mask
-	}
+	unpackBits(deltas, s.padded, width)
 	for len(in.rest) > 0 {
 		i := in.uvarint()
 		if i >= uint64(len(deltas)) {
@@ -197,5 +200,35 @@ func (s *strip) unpack(in *input, deltas []uint64) {
 			return
 		}
 		deltas[i] |= in.uvarint() << width
+	}
+}
+
+// unpackBits reads a number of width bits for each delta. packed must have eight spare bytes.
+//
+// A load yields at least maxWidth bits, so narrow deltas are read four or two at a time.
+func unpackBits(deltas []uint64, packed []byte, width uint) {
+	width %= 64 // The compiler then omits the checks of the shifts.
+	mask := uint64(1)<<width - 1
+	load := func(bit uint) uint64 { return binary.LittleEndian.Uint64(packed[bit/8:bit/8+8]) >> (bit % 8) }
+	var bit uint
+	for ; 4*width <= maxWidth && len(deltas) >= 4; deltas = deltas[4:] {
+		word := load(bit)
+		deltas[0] = word & mask
+		word >>= width
+		deltas[1] = word & mask
+		word >>= width
+		deltas[2] = word & mask
+		deltas[3] = word >> width & mask
+		bit += 4 * width
+	}
+	for ; 2*width <= maxWidth && len(deltas) >= 2; deltas = deltas[2:] {
+		word := load(bit)
+		deltas[0] = word & mask
+		deltas[1] = word >> width & mask
+		bit += 2 * width
+	}
+	for i := range deltas {
+		deltas[i] = load(bit) & mask
+		bit += width
 	}
 }

@@ -34,7 +34,7 @@ type Line struct {
 // then hold what was read before it.
 func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
 	if c.format == Columns {
-		return d.columnTables(c, columns, from, to)
+		return d.columnTables(&c, columns, from, to)
 	}
 	d.Reset(c)
 	d.tables = d.tables[:0]

@@ -2,7 +2,8 @@
 //
 // A [Request] selects series by their labels and a time range. A [Source] serves it: an agent
 // for its own node, an aggregator for the fleet. The [Result] is a sorted stream of the chunks
-// that the nodes sent, with their coverage. A [Reader] decodes it into series.
+// that the nodes sent, with their coverage. A [Reader] decodes it into series: as points for
+// output, and as runs for operations.
 //
 // A Reader decodes one node or pod at a time, so the points of a result are never all in
 // memory. Agents may filter and downsample chunks before sending them (see package columnar).

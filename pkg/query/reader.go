@@ -11,19 +11,20 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
-// A Series holds the points of a node, pod, container or volume. Its columns are the metrics
-// passed to the [Reader].
-type Series struct {
+// An Entity is a node, pod, container or volume.
+type Entity struct {
 	// Node is the node that the series describes. For a pod, it is the node with the newest
 	// point.
 	Node string
 	// Namespace and Pod are empty for a node. Container is empty for a node and for pod-level
 	// series. For a volume, Pod is the name of the claim.
 	Namespace, Pod, Container string
-	// Kind is the kind of the entity.
-	Kind model.Kinds
-	// Timeline is that of the node, if the request has Ends set.
-	Timeline Timeline
+	Kind                      model.Kinds
+}
+
+// A Series holds the points of an entity. Its columns are the metrics passed to the [Reader].
+type Series struct {
+	Entity
 	*columnar.Series
 }
 
@@ -37,6 +38,9 @@ type Reader struct {
 	points  columnar.Series // scratch
 	yielded Series
 	entities
+
+	runs        podRuns
+	yieldedRuns RunSeries
 }
 
 // NewReader returns a reader for the result of a request.
@@ -69,38 +73,56 @@ func (r *Reader) Latest() bool { return r.request.Latest }
 // open. Nodes with unreadable parts are added to the missing nodes of the result's coverage.
 func (r *Reader) Series() iter.Seq[*Series] {
 	return func(yield func(*Series) bool) {
-		var of Part // the first part of the current node or pod
-		open := false
+		for of := range r.readGroups(r.request.ByNode, r.addPart) {
+			if !r.yield(of, yield) {
+				return
+			}
+		}
+	}
+}
+
+// readGroups calls read for the parts of each node or pod, and then yields the first of them. If byNode is set, the parts of
+// a pod on each node are a group of their own.
+func (r *Reader) readGroups(byNode bool, read func(p *Part, isFirst bool) error) iter.Seq[*Part] {
+	return func(yield func(*Part) bool) {
+		var first Part
+		isOpen := false
 		r.decoder.Only(model.MetricsOf(r.columns...), r.wantsName)
 		for p, err := range r.result.Parts {
-			if !r.wants(p) {
+			continues := isOpen && r.same(p, &first, byNode)
+			if !continues && !r.wants(p) {
 				continue
 			}
 			if err != nil {
 				r.result.markUnreadable(p.Node, err)
 				continue
 			}
-			if open && !r.same(p, &of) {
-				if !r.yield(&of, yield) {
+			if !continues {
+				if isOpen && !yield(&first) {
 					return
 				}
-				open = false
+				first = *p
+				isOpen = true
 			}
-			if !open {
-				r.begin()
-				r.entity("")
-				open, of, r.node = true, *p, p.Node
-			}
-			if r.node != p.Node {
-				r.settle(false)
-				r.node = p.Node
-			}
-			r.result.markUnreadable(p.Node, r.read(p))
+			r.result.markUnreadable(p.Node, read(p, !continues))
 		}
-		if open {
-			r.yield(&of, yield)
+		if isOpen {
+			yield(&first)
 		}
 	}
+}
+
+// addPart adds a part to the entities of its node or pod.
+func (r *Reader) addPart(p *Part, isFirst bool) error {
+	switch {
+	case isFirst:
+		r.begin()
+		r.entity("")
+	case r.node != p.Node:
+		r.settle(false)
+	}
+	r.node = p.Node
+	return r.read(p)
 }
 
 // wants reports whether a part matches the request. Nodes may send more than was requested.
@@ -119,12 +141,12 @@ func (r *Reader) wantsName(name string) bool {
 }
 
 // same reports whether two parts belong to the same node or pod.
-func (r *Reader) same(a, b *Part) bool {
+func (r *Reader) same(a, b *Part, byNode bool) bool {
 	if !r.request.Pods {
 		return a.Node == b.Node
 	}
 	return a.Chunk.Pod.Name == b.Chunk.Pod.Name && a.Chunk.Pod.Namespace == b.Chunk.Pod.Namespace &&
-		(!r.request.ByNode || a.Node == b.Node)
+		(!byNode || a.Node == b.Node)
 }
 
 // yield yields the series of the current node or pod, whose first part is of.
@@ -132,32 +154,41 @@ func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 	r.settle(true)
 	q, s := &r.request, &r.yielded
 	if !q.Pods {
-		*s = Series{Node: of.Node, Kind: model.Nodes, Series: r.pointsOf(r.used[0])}
+		*s = Series{Entity: r.entityOf(of, ""), Series: r.pointsOf(r.used[0])}
 		return yield(s)
 	}
 	if len(r.used) > 1 {
 		slices.SortFunc(r.used, func(a, b *entity) int { return cmp.Compare(a.name, b.name) })
 	}
-	s.Timeline = r.result.timelines[of.Node]
-	s.Namespace, s.Pod = of.Chunk.Pod.Namespace, of.Chunk.Pod.Name
 	for _, e := range r.used {
 		if e.len() == 0 || q.Sum && e.name != "" || !r.wantsName(e.name) { // steps are decoded for all names
 			continue
 		}
-		s.Node, s.Container, s.Series = e.node, e.name, r.pointsOf(e)
-		switch {
-		case q.Volumes:
-			s.Kind = model.Volumes
-		case e.name == "":
-			s.Kind = model.Pods
-		default:
-			s.Kind = model.Containers
-		}
+		s.Entity = r.entityOf(of, e.name)
+		s.Node = e.node
+		s.Series = r.pointsOf(e)
 		if !yield(s) {
 			return false
 		}
 	}
 	return true
+}
+
+// entityOf returns the entity with a name in a part.
+func (r *Reader) entityOf(p *Part, name string) Entity {
+	if !r.request.Pods {
+		return Entity{Node: p.Node, Kind: model.Nodes}
+	}
+	e := Entity{Node: p.Node, Namespace: p.Chunk.Pod.Namespace, Pod: p.Chunk.Pod.Name, Container: name}
+	switch {
+	case r.request.Volumes:
+		e.Kind = model.Volumes
+	case name == "":
+		e.Kind = model.Pods
+	default:
+		e.Kind = model.Containers
+	}
+	return e
 }
 
 // pointsOf returns an entity's points, or only the newest one if the request has Latest set.

@@ -20,31 +20,41 @@ const (
 	maxKnownPods, maxKeptChunks = 1024, 32
 )
 
-// ReadBlocks decodes the chunks of one node or of its pods, which must arrive in block order. It calls
-// visit for the part of each series that lies in one block. It holds one block at a time,
-// because two of its chunks can have the same slots of a pod. With NoOwn, it visits only containers.
+// Blocks reads the samples of one node or of its pods, one block at a time.
+type Blocks struct {
+	// Query must have no step. With NoOwn, only containers are visited.
+	Query   model.Query
+	Columns []model.Metric
+	// Selects, if not nil, further restricts the pods.
+	Selects func(namespace, pod string) bool
+	// SeePod, if not nil, is called at least once for each selected pod, before its samples are visited.
+	SeePod func(model.PodRef)
+}
+
+// Read decodes chunks, which must arrive in block order. It calls visit for the part of each series that lies in one
+// block. It holds a whole block, because two of its chunks can have the same slots of a pod.
 //
-// ReadBlocks reports whether there was any chunk, and returns the first error. After an error,
-// it still visits all readable samples.
-func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.Metric, visit func(*Series)) (known bool, failed error) {
+// Read reports whether there was any chunk, and returns the first error. After an error, it still visits all readable samples.
+func (b Blocks) Read(chunks iter.Seq2[[]byte, error], visit func(*RunSeries)) (known bool, failed error) {
+	q := b.Query
 	if q.NoOwn {
 		q.Where = q.Where.With(model.Present(model.ContainerLabel))
 	}
-	var s scan
+	s := scan{filter: b.Selects}
 	s.begin(Request{Query: q})
 	result := &Result{Parts: func(yield func(*Part, error) bool) { s.yieldParts("", yield) }}
-	s.reader.Reset(s.request, result, columns)
+	s.reader.Reset(s.request, result, b.Columns)
 	flush := func() {
-		for series := range s.reader.Series() {
+		for series := range s.reader.Runs() {
 			visit(series)
 		}
 		failed = cmp.Or(failed, result.firstError())
 		s.drop()
 	}
 	var block int64
-	for b, err := range chunks {
+	for encoded, err := range chunks {
 		known = known || err == nil
-		header, names, invalid := s.request.peek(b)
+		header, names, invalid := s.request.peek(encoded)
 		if err != nil || invalid != nil {
 			failed = cmp.Or(failed, err, invalid)
 			continue
@@ -53,9 +63,14 @@ func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.
 			flush()
 			block = header.Block
 		}
-		if p := s.podOf(names); p.selected {
-			s.hold(p, b)
+		p := s.podOf(names)
+		if !p.selected {
+			continue
 		}
+		if b.SeePod != nil && p.changeUID(names.UID) {
+			b.SeePod(model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.lastUID})
+		}
+		s.hold(p, encoded)
 	}
 	flush()
 	return known, failed
@@ -65,6 +80,7 @@ func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.
 // series: after each block, or after all blocks of a window. It then reuses its memory.
 type scan struct {
 	request Request
+	filter  func(namespace, pod string) bool // may be nil
 	// pods is keyed by namespace and name. held has those with chunks.
 	pods map[[2]string]*scannedPod
 	held []*scannedPod
@@ -81,6 +97,18 @@ type scannedPod struct {
 	model.PodRef // without a UID
 	selected     bool
 	chunks       [][]byte
+	lastUID      string
+	hasUID       bool
+}
+
+// changeUID records the UID of a chunk, and reports whether it is the first or differs from the previous one.
+func (p *scannedPod) changeUID(uid []byte) bool {
+	if p.hasUID && p.lastUID == string(uid) {
+		return false
+	}
+	p.lastUID = string(uid)
+	p.hasUID = true
+	return true
 }
 
 // begin prepares the scan for a request.
@@ -93,7 +121,8 @@ func (s *scan) begin(q Request) {
 }
 
 func (s *scan) selects(pod *model.PodRef) bool {
-	return selectsPod(&s.request.Query, pod) && s.request.Span.Has(pod.Namespace, pod.Name)
+	isRequested := selectsPod(&s.request.Query, pod) && s.request.Span.Has(pod.Namespace, pod.Name)
+	return isRequested && (s.filter == nil || s.filter(pod.Namespace, pod.Name))
 }
 
 // drop forgets the chunks.

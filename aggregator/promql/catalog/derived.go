@@ -61,15 +61,8 @@ func derivedFamilies() []*Family {
 // Derive adds the matching series that are derived from the points of one series. cores are those
 // of its node. intervals are those of the points, or empty for
 // measurements only. hints has the period of the query.
-func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores Cores, intervals aggregate.Intervals, hints *storage.SelectHints, set *seriesset.Set) error {
-	samples := found.Points()
-	at := 0
-	measured := func() int64 { // the same time as in summary.Points
-		if p := &samples[at]; p.Has&2 != 0 {
-			return int64(found.Values(p)[1]) * 1000
-		}
-		return samples[at].Slot * 1000
-	}
+func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.RunSeries, points []aggregate.Point, cores Cores, intervals aggregate.Intervals, hints *storage.SelectHints, set *seriesset.Set) error {
+	runs := found.Runs
 	points = slices.Clone(points)
 	// lost is the CPU time before the counter's resets since the boot. Without it, the idle time
 	// would jump by that much. shift keeps each core's time continuous if the number of cores changes.
@@ -79,10 +72,8 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 		if p.IsStale() {
 			continue
 		}
-		for at < len(samples)-1 && measured() < p.T {
-			at++
-		}
-		start := float64(samples[at].Start())
+		runs = summary.Since(runs, p.T)
+		start := float64(runs[0].Start)
 		n := 1
 		if d.perCore {
 			n = cores.At(p.T)

@@ -11,12 +11,17 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
+
+func runsOf(s *columnar.Series) *query.RunSeries {
+	return &query.RunSeries{Runs: s.AppendRuns(nil, new(chunk.RunBuffer))}
+}
 
 // A core that is always busy never idles, though its seconds are measured in whole ones.
 func TestBusyCores(t *testing.T) {
@@ -38,7 +43,7 @@ func TestBusyCores(t *testing.T) {
 		points = append(points, aggregate.Point{T: measured * 1000, V: float64(i * 15 * 2)})
 	}
 	set := &seriesset.Set{Memory: account}
-	if err := idle.Derived.Derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, Cores{{Cores: 2}}, aggregate.Intervals{{Length: 15 * time.Second}}, &storage.SelectHints{End: 1600_000}, set); err != nil {
+	if err := idle.Derived.Derive(labels.EmptyLabels(), nil, runsOf(s), points, Cores{{Cores: 2}}, aggregate.Intervals{{Length: 15 * time.Second}}, &storage.SelectHints{End: 1600_000}, set); err != nil {
 		t.Fatal(err)
 	}
 	if len(set.Series) != 2 {
@@ -73,7 +78,7 @@ func TestCoresChangeWithinOneBoot(t *testing.T) {
 	for mode, busy := range []bool{false, true} {
 		set := &seriesset.Set{Memory: account}
 		hints := &storage.SelectHints{End: points[len(points)-1].T}
-		err := derivedFamilies()[mode].Derived.Derive(labels.EmptyLabels(), nil, &query.Series{Series: s}, points, cores, nil, hints, set)
+		err := derivedFamilies()[mode].Derived.Derive(labels.EmptyLabels(), nil, runsOf(s), points, cores, nil, hints, set)
 		if err != nil || len(set.Series) != 4 {
 			t.Fatalf("got %d series: %v", len(set.Series), err)
 		}

@@ -105,7 +105,7 @@ func (f *Family) LabelNames() (names []string) {
 }
 
 // Labels returns the labels of an entity's series. It overwrites b.
-func (f *Family) Labels(b *labels.ScratchBuilder, s *query.Series) labels.Labels {
+func (f *Family) Labels(b *labels.ScratchBuilder, s *query.Entity) labels.Labels {
 	b.Reset()
 	for _, l := range f.labels[s.Kind] {
 		value := l.constant
@@ -127,8 +127,8 @@ func (f *Family) Labels(b *labels.ScratchBuilder, s *query.Series) labels.Labels
 }
 
 // Entity returns the entity that some labels of a kind's series name. Other fields of the result are zero.
-func Entity(kind model.Kinds, series labels.Labels) query.Series {
-	return query.Series{
+func Entity(kind model.Kinds, series labels.Labels) query.Entity {
+	return query.Entity{
 		Kind:      kind,
 		Node:      series.Get(model.NodeLabel),
 		Namespace: series.Get(model.NamespaceLabel),
@@ -137,7 +137,7 @@ func Entity(kind model.Kinds, series labels.Labels) query.Series {
 	}
 }
 
-// PodLabel returns the label that holds the pod name of a [query.Series].
+// PodLabel returns the label that holds the pod name of a [query.Entity].
 func PodLabel(kind model.Kinds) string {
 	if kind == model.Volumes {
 		return ClaimLabel

@@ -1,9 +1,11 @@
 package summary
 
 import (
+	"math"
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -19,8 +21,13 @@ func IsRare(m model.Metric) bool { return rare&(1<<m) != 0 }
 // last one. It is four slots, plus one for a failed scrape.
 const rareSlots = 5
 
+// The indexes of [Columns].
+const valueColumn, timeColumn = 0, 1
+
 // Columns returns the columns that [Points] needs for a metric.
-func Columns(m model.Metric) []model.Metric { return []model.Metric{m, model.Measured} }
+func Columns(m model.Metric) []model.Metric {
+	return []model.Metric{valueColumn: m, timeColumn: model.Measured}
+}
 
 // Span returns the range of slots, in Unix seconds, that is needed for a metric's points between
 // two times in Unix milliseconds, if the samples have the given interval. A kubelet's measurement
@@ -41,43 +48,94 @@ func Span(m model.Metric, start, end int64, resolution time.Duration) (from, to 
 //
 // A stale marker ends the series in the first slot of its timeline in which it has no sample. Its
 // time is the start of that slot, or just after the last measurement, as in remote write.
-func Measurements(dst []aggregate.Point, s *query.Series, m model.Metric) []aggregate.Point {
+func Measurements(dst []aggregate.Point, s *query.RunSeries, m model.Metric) []aggregate.Point {
 	d := m.Describe()
-	perBase := float64(d.Unit.PerBase)
-	samples := s.Points()
-	begin := len(dst)
-	dst = slices.Grow(dst, len(samples))
 	// Without the time of its measurements, a pod has no row in the slots between those of a rare metric.
-	sparse := IsRare(m) && s.Kind != model.Volumes
-	for i := range samples {
-		p := &samples[i]
-		values := s.Values(p)
-		timed := p.Has&2 != 0
-		next := aggregate.Point{T: p.Slot * 1000, V: float64(values[0]) / perBase}
-		if timed {
-			next.T = int64(values[1]) * 1000
+	isSparse := IsRare(m) && s.Kind != model.Volumes
+	slots := 0
+	for i := range s.Runs {
+		slots += s.Runs[i].Len
+	}
+	dst = slices.Grow(dst, slots)
+	series := measurements{points: dst[len(dst):], perBase: float64(d.Unit.PerBase), isCounter: d.Counter}
+	for i := range s.Runs {
+		run := &s.Runs[i]
+		if run.HasColumn(valueColumn) {
+			series.add(run)
 		}
-		switch n := len(dst); {
-		case p.Has&1 == 0:
-		case n == begin || dst[n-1].T < next.T: // Otherwise it is repeated, or a clock was set back.
-			dst = append(dst, next)
-		case dst[n-1].IsStale() && !d.Counter:
-			// The series is back with a measurement from before its marker. Sums need a gauge at
-			// once. A counter waits for the next measurement, because a wrong time distorts rates.
-			dst = append(dst, aggregate.Point{T: dst[n-1].T + 1, V: next.V})
+		next := int64(math.MaxInt64)
+		if i+1 < len(s.Runs) {
+			next = s.Runs[i+1].From
 		}
-		if continues := i+1 < len(samples) && samples[i+1].Slot == p.Slot+int64(p.Interval); continues {
+		mayContinue := isSparse && !run.HasColumn(timeColumn)
+		if next == run.End() || mayContinue {
 			continue
 		}
-		slot, ok := s.Timeline.After(p.Slot)
-		if !ok || i+1 < len(samples) && samples[i+1].Slot <= slot || sparse && !timed {
-			continue
-		}
-		if n := len(dst); n > begin && !dst[n-1].IsStale() {
-			dst = append(dst, aggregate.Stale(max(slot*1000, dst[n-1].T+1)))
+		if slot, ok := s.Timeline.After(run.Last()); ok && slot < next {
+			series.end(slot)
 		}
 	}
-	return dst
+	return append(dst, series.points...) // Unless the markers have outgrown dst, the points are in place.
+}
+
+// measurements holds the points of one series while its runs are added.
+type measurements struct {
+	points    []aggregate.Point
+	perBase   float64
+	isCounter bool
+}
+
+// add adds the values of a run. It omits a measurement that is repeated, or that follows a step back of a clock.
+func (m *measurements) add(run *chunk.Run) {
+	values, times := run.Column(valueColumn), timesOf(run)
+	lastMillis := int64(math.MinInt64)
+	if n := len(m.points); n > 0 {
+		lastMillis = m.points[n-1].T
+		isBeforeMarker := m.points[n-1].IsStale() && int64(times[0])*1000 <= lastMillis
+		// Sums need a gauge at once. A counter waits for the next measurement, because a wrong time distorts rates.
+		if isBeforeMarker && !m.isCounter {
+			lastMillis++
+			m.points = append(m.points, aggregate.Point{T: lastMillis, V: float64(values[0]) / m.perBase})
+		}
+	}
+	n := len(m.points)
+	m.points = slices.Grow(m.points, run.Len)
+	added := convert(m.points[n:n+run.Len], values, times, lastMillis, m.perBase)
+	m.points = m.points[:n+added]
+}
+
+// timesOf returns the times of a run's measurements, in Unix seconds. If the run lacks them, they are its slots.
+func timesOf(run *chunk.Run) []uint64 {
+	times := run.Column(timeColumn)
+	if !run.HasColumn(timeColumn) {
+		for i := range times {
+			times[i] = uint64(run.Slot(i))
+		}
+	}
+	return times
+}
+
+// convert writes a point for each value whose time follows lastMillis and all earlier times, and returns their number.
+// Repeated measurements come at random, so the loop overwrites them instead of branching.
+func convert(points []aggregate.Point, values, times []uint64, lastMillis int64, perBase float64) (n int) {
+	times = times[:len(values)]
+	for i, v := range values {
+		millis := int64(times[i]) * 1000
+		points[n] = aggregate.Point{T: millis, V: float64(v) / perBase}
+		if millis > lastMillis {
+			n++
+		}
+		lastMillis = max(lastMillis, millis)
+	}
+	return n
+}
+
+// end adds a stale marker in a slot, unless the series has no point or has already ended.
+func (m *measurements) end(slot int64) {
+	n := len(m.points)
+	if n > 0 && !m.points[n-1].IsStale() {
+		m.points = append(m.points, aggregate.Stale(max(slot*1000, m.points[n-1].T+1)))
+	}
 }
 
 // Points is like [Measurements], but a rare metric gets an additional point in each slot between
@@ -86,7 +144,7 @@ func Measurements(dst []aggregate.Point, s *query.Series, m model.Metric) []aggr
 // too few points.
 //
 // The additional points change when the next sample arrives, so no other system may store them.
-func Points(dst []aggregate.Point, s *query.Series, m model.Metric) []aggregate.Point {
+func Points(dst []aggregate.Point, s *query.RunSeries, m model.Metric) []aggregate.Point {
 	begin := len(dst)
 	dst = Measurements(dst, s, m)
 	if !IsRare(m) {
@@ -101,14 +159,24 @@ func Points(dst []aggregate.Point, s *query.Series, m model.Metric) []aggregate.
 	return slices.Delete(dst, begin, end) // The result follows the measurements, and then replaces them.
 }
 
-// Intervals appends the intervals with which the samples of a series were stored to dst.
-func Intervals(dst aggregate.Intervals, s *query.Series) aggregate.Intervals {
-	var last int32
-	for _, p := range s.Points() {
-		if p.Interval != last {
-			dst = dst.Add(p.Slot*1000, time.Duration(p.Interval)*time.Second)
-			last = p.Interval
+// Since returns the runs from the first one on that has a measurement at or after a time in Unix milliseconds, or else the
+// last run. The runs must have [Columns].
+func Since(runs []chunk.Run, millis int64) []chunk.Run {
+	for ; len(runs) > 1; runs = runs[1:] {
+		for _, seconds := range slices.Backward(timesOf(&runs[0])) {
+			if int64(seconds)*1000 >= millis {
+				return runs
+			}
 		}
+	}
+	return runs
+}
+
+// Intervals appends the intervals with which the samples of a series were stored to dst.
+func Intervals(dst aggregate.Intervals, s *query.RunSeries) aggregate.Intervals {
+	for i := range s.Runs {
+		run := &s.Runs[i]
+		dst = dst.Add(run.From*1000, time.Duration(run.Interval)*time.Second)
 	}
 	return dst
 }

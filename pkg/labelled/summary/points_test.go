@@ -52,7 +52,7 @@ func TestStaleMarkers(t *testing.T) {
 				return encode(model.PodRef{}, model.CPU, map[int64]uint64{15: 15, 30: 30, 45: 45, 60: 60}), nil
 			})
 			var points []aggregate.Point
-			for s := range query.NewReader(q, query.Collect(&q, []query.Reply{reply}, coverage.Coverage{}), Columns(tt.metric)).Series() {
+			for s := range query.NewReader(q, query.Collect(&q, []query.Reply{reply}, coverage.Coverage{}), Columns(tt.metric)).Runs() {
 				points = Points(points, s, tt.metric)
 			}
 			if got := fmt.Sprint(points); err != nil || got != tt.want {

@@ -82,7 +82,7 @@ func (r *Reader) read(f *Family, s Selection, start, end int64, use func(labelle
 		var b labels.ScratchBuilder
 		var points []aggregate.Point
 		var intervals aggregate.Intervals
-		for entity := range entities.Series() {
+		for entity := range entities.Runs() {
 			if entity.Kind&s.Of == 0 {
 				continue
 			}
@@ -92,7 +92,7 @@ func (r *Reader) read(f *Family, s Selection, start, end int64, use func(labelle
 				continue
 			}
 			intervals = Intervals(intervals[:0], entity)
-			if err := use(labelled.Series{Labels: f.Labels(&b, entity), Intervals: intervals, Points: selected}); err != nil {
+			if err := use(labelled.Series{Labels: f.Labels(&b, &entity.Entity), Intervals: intervals, Points: selected}); err != nil {
 				return err
 			}
 		}

@@ -3,7 +3,6 @@ package aggregate
 import (
 	"fmt"
 	"math"
-	"slices"
 )
 
 // A Function reduces the points in a window to one value, like the PromQL function of the same
@@ -58,77 +57,32 @@ func (f Function) Estimates() bool {
 	return f == "rate" || f == "irate" || f == "increase" || f == "delta"
 }
 
-// Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
-// its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
-// A stale marker ends the value of a plain selector, and the other functions ignore it. argument is the
-// horizon of predict_linear in seconds, or the quantile of [Quantile], which must be from 0 to 1.
-func (f Function) Steps(values []float64, points []Point, start, step, length int64, argument float64) {
-	f.StepsOr(math.NaN(), values, points, start, step, length, argument)
-}
-
-// StepsOr is like [Function.Steps], but sets a step without a value to none. It is for series in which
-// NaN is a value.
-func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64, argument float64) {
-	value := functions[f]
-	if f != "" && slices.ContainsFunc(points, Point.IsStale) {
-		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
-	}
-	w := &window{rising: true, argument: argument}
-	for i := 1; i < len(points) && w.rising; i++ {
-		w.rising = points[i-1].V <= points[i].V
-	}
-	per := 0.0 // the period to which a counter's growth is scaled, in milliseconds
-	switch {
-	case w.rising && f == "rate":
-		per = 1000
-	case w.rising && f == "increase":
-		per = float64(length)
-	}
-	from, to := 0, 0
-	for i := range values {
-		end := start + int64(i)*step
-		for to < len(points) && points[to].T <= end {
-			to++
-		}
-		for from < to && points[from].T <= end-length {
-			from++
-		}
-		values[i] = none
-		if from == to {
-			continue
-		}
-		// Usually a counter extends to both ends of the window. Extrapolation then equals its
-		// slope.
-		if first, last := points[from], points[to-1]; per > 0 && first.T < last.T {
-			grown, span := last.V-first.V, last.T-first.T
-			if max(first.T-(end-length), end-last.T)*int64(to-from-1) <= span && first.V >= grown {
-				values[i] = grown * per / float64(span)
-				continue
-			}
-		}
-		w.points, w.from, w.to = points[from:to], end-length, end
-		if v, ok := value(w); ok {
-			values[i] = v
-		}
-	}
-}
-
 func last(w *window) (float64, bool) { return w.points[len(w.points)-1].V, true }
 
 func present(*window) (float64, bool) { return 1, true }
 
 func count(w *window) (float64, bool) { return float64(len(w.points)), true }
 
-func minimum(w *window) (float64, bool) { return w.combine(Min), true }
+// As in PromQL, minimum and maximum prefer a number to NaN.
 
-func maximum(w *window) (float64, bool) { return w.combine(Max), true }
-
-func (w *window) combine(o Operator) float64 {
-	v := w.points[0].V
+func minimum(w *window) (float64, bool) {
+	low := w.points[0].V
 	for _, p := range w.points[1:] {
-		v = o.Combine(v, p.V)
+		if p.V < low || math.IsNaN(low) {
+			low = p.V
+		}
 	}
-	return v
+	return low, true
+}
+
+func maximum(w *window) (float64, bool) {
+	high := w.points[0].V
+	for _, p := range w.points[1:] {
+		if p.V > high || math.IsNaN(high) {
+			high = p.V
+		}
+	}
+	return high, true
 }
 
 func changes(w *window) (float64, bool) { return w.countPairs(isChange), true }

@@ -77,6 +77,21 @@ func (b *Bins) AddSeries(s *Series) {
 	}
 }
 
+// SetSlots sets the ascending slots over which the means of a column are taken. They must include all slots that were added
+// with that column. The others count as 0. It does nothing unless the column is a mean.
+func (b *Bins) SetSlots(column int, slots []int64) {
+	if b.reducers[column] != model.Mean {
+		return
+	}
+	for len(slots) > 0 {
+		start := slots[0] - mod(slots[0], b.step)
+		n, _ := slices.BinarySearch(slots, start+b.step)
+		x := b.find(start)
+		b.cells[x.at+column].n = uint64(n)
+		slots = slots[n:]
+	}
+}
+
 // AddPart adds a partial step from [Binned.Row]. Errors wrap
 // [chunk.ErrCorrupt].
 func (b *Bins) AddPart(values *chunk.Row, weights *model.Values) error {

@@ -28,8 +28,8 @@ type Point struct {
 	Slot int64 // Unix seconds
 	// Has is the mask of present columns: bit i is metric i of the series.
 	Has uint32
-	// Interval is the sampling interval with which the slot was stored, in seconds. Only
-	// [Series.AddTable] sets it.
+	// Interval is the sampling interval with which the slot was stored, in seconds.
+	// [Series.Add] does not set it.
 	Interval int32
 	start    int64 // of the entity, Unix seconds
 	at       int   // index of its first value

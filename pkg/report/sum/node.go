@@ -23,7 +23,7 @@ func ParseQuery(v url.Values) (model.Query, error) {
 	return q, err
 }
 
-// heldPoints is the number of points after which a node sends its sums so far.
+// heldPoints is the number of slots after which a node sends its sums so far.
 // It limits an agent's memory to a few megabytes.
 const heldPoints = 50_000
 
@@ -31,66 +31,81 @@ const heldPoints = 50_000
 // calls yield with records for [Totals.Add], each valid only during the call.
 // A namespace can have several records.
 //
-// The results are those of [query.ReadBlocks].
+// The results are those of [query.Blocks.Read].
 func Node(q model.Query, chunks iter.Seq2[[]byte, error], yield func([]byte)) (known bool, failed error) {
-	type namespace struct {
-		pods  map[string]bool
-		total columnar.Series
+	n := node{columns: q.Metrics.List(), records: map[string]*record{}, yield: yield}
+	if isForMeans(&q) {
+		n.step = q.Step
 	}
-	all, points, columns := map[string]*namespace{}, 0, q.Metrics.List()
-	flush := func() {
-		var b []byte
-		for name, n := range all {
-			if isForMeans(&q) {
-				concentrate(&n.total, q.Step)
-			}
-			b = appendRecord(b[:0], name, n.pods, &n.total, len(columns))
-			yield(b)
-		}
-		clear(all)
-		points = 0
-	}
-	slots := q
-	slots.Step = 0
-	known, failed = query.ReadBlocks(slots, chunks, columns, func(pod *query.Series) {
-		n := all[pod.Namespace]
-		if n == nil {
-			n = &namespace{pods: map[string]bool{}}
-			n.total.Reset("", columns)
-			all[pod.Namespace] = n
-		}
-		before := n.total.Len()
-		n.pods[pod.Pod] = true
-		n.total.Sum(pod.Series)
-		points += n.total.Len() - before
-		if points >= heldPoints {
-			flush()
-		}
-	})
-	flush()
+	q.Step = 0
+	known, failed = query.Blocks{Query: q, Columns: n.columns}.Read(chunks, n.addPod)
+	n.endBlock()
+	n.flush()
 	return known, failed
 }
 
 func isForMeans(q *model.Query) bool { return q.Step > 0 && q.Agg == model.Mean }
 
-// concentrate moves the sum of each step to its first slot, and sets the other
-// slots to 0. That changes neither the mean of the step, nor that of a sum with
-// other series. A record needs almost no space for zeros.
-func concentrate(s *columnar.Series, step int64) {
-	var first [model.NumMetrics]*uint64 // of each column in the current step
-	current := int64(-1)
-	for i := range s.Points() {
-		p := &s.Points()[i]
-		if p.Slot/step != current {
-			current = p.Slot / step
-			clear(first[:])
-		}
-		for values, col := s.Values(p), 0; col < len(values); col++ {
-			if first[col] != nil {
-				*first[col], values[col] = *first[col]+values[col], 0
-			} else if p.Has&(1<<col) != 0 {
-				first[col] = &values[col]
-			}
-		}
+// A node holds the state of one call of [Node].
+type node struct {
+	columns []model.Metric
+	step    int64 // see [record]
+	yield   func([]byte)
+
+	records map[string]*record // by namespace
+	slots   int                // of all records
+
+	// total adds up the pods of one namespace in one block. current is the namespace's record, or nil.
+	total   columnar.Total
+	current *record
+	block   int64
+}
+
+// addPod adds the samples of a pod in one block. The pods of a namespace are adjacent.
+func (n *node) addPod(pod *query.RunSeries) {
+	block := model.BlockOf(pod.Runs[0].From)
+	continues := n.current != nil && n.current.namespace == pod.Namespace && n.block == block
+	if !continues {
+		n.endBlock()
+		n.beginBlock(pod.Namespace, block)
 	}
+	n.current.pods[pod.Pod] = true
+	n.total.Add(pod.Runs)
+}
+
+func (n *node) beginBlock(namespace string, block int64) {
+	earlier := n.records[namespace]
+	isOutOfOrder := earlier != nil && earlier.lastSlot() >= block
+	if isOutOfOrder || n.slots >= heldPoints {
+		n.flush()
+	}
+	if n.records[namespace] == nil {
+		n.records[namespace] = newRecord(namespace, len(n.columns), n.step)
+	}
+	n.current = n.records[namespace]
+	n.block = block
+	n.total.Reset(n.columns)
+}
+
+// endBlock moves the total into its record.
+func (n *node) endBlock() {
+	if n.current == nil {
+		return
+	}
+	for _, run := range n.total.Runs() {
+		n.current.add(&run)
+		n.slots += run.Len
+	}
+	n.current = nil
+}
+
+// flush yields and drops the records.
+func (n *node) flush() {
+	var b []byte
+	for _, r := range n.records {
+		b = r.append(b[:0])
+		n.yield(b)
+	}
+	clear(n.records)
+	n.slots = 0
 }

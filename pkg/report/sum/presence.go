@@ -1,9 +1,9 @@
 package sum
 
 import (
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"slices"
+
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // periodBytes is the memory of a period.
@@ -20,23 +20,17 @@ type rhythm struct {
 	every, phase int64
 }
 
-// add adds the slots of some lines, and returns by how many bytes p has grown.
-func (p presence) add(lines []chunk.Line, columns int) (grown int) {
+// add adds the slots of some spans, and returns by how many bytes p has grown.
+func (p presence) add(spans []span, columns int) (grown int) {
 	added := map[rhythm][]period.Period{}
-	slots := make([]int64, 0, len(lines))
 	for column := range columns {
-		slots = slots[:0]
-		for _, l := range lines {
-			if l.Has&(1<<column) != 0 {
-				slots = append(slots, l.Slot)
+		f := rhythmFinder{column: column, found: added}
+		for _, s := range spans {
+			if s.has>>column&1 != 0 {
+				f.addSpan(s)
 			}
 		}
-		for rest := slots; len(rest) > 0; {
-			n, every := regularRun(rest)
-			r := rhythm{column, every, rest[0] % every}
-			added[r] = append(added[r], period.Period{From: rest[0], To: rest[n-1] + every})
-			rest = rest[n:]
-		}
+		f.flush()
 	}
 	for r, periods := range added {
 		before := len(p[r])
@@ -49,33 +43,81 @@ func (p presence) add(lines []chunk.Line, columns int) (grown int) {
 	return grown
 }
 
-// regularRun returns how many of the first slots have the same distance, and that distance. Fewer than three count as a
-// single slot, so that gaps make no rhythms.
-func regularRun(slots []int64) (n int, every int64) {
-	n = min(2, len(slots))
-	for n < len(slots) && slots[n]-slots[n-1] == slots[1]-slots[0] {
-		n++
-	}
-	if n < 3 {
-		return 1, 1
-	}
-	return n, slots[1] - slots[0]
-}
-
-// addZeros gives a series a value in each of the slots.
-func (p presence) addZeros(to *columnar.Series) {
-	var table chunk.Table
-	var zeros columnar.Series
+// slotsOf appends the slots of a column to dst, which must be empty, in order.
+func (p presence) slotsOf(dst []int64, column int) []int64 {
 	for r, periods := range p {
-		table.Lines = table.Lines[:0]
+		if r.column != column {
+			continue
+		}
 		for _, in := range periods {
 			for slot := in.From; slot < in.To; slot += r.every {
-				table.Lines = append(table.Lines, chunk.Line{Slot: slot, Has: 1 << r.column})
+				dst = append(dst, slot)
 			}
 		}
-		table.Values = append(table.Values[:0], make([]uint64, len(table.Lines)*len(to.Metrics()))...)
-		zeros.Reset("", to.Metrics())
-		zeros.AddTable(&table)
-		to.Sum(&zeros)
 	}
+	slices.Sort(dst)
+	return slices.Compact(dst)
+}
+
+// minRegularSlots is the number of slots that make a rhythm. Fewer count as single slots, so that gaps make no rhythms.
+const minRegularSlots = 3
+
+// A rhythmFinder divides the ascending slots of a column into sequences with one distance.
+type rhythmFinder struct {
+	column int
+	found  map[rhythm][]period.Period
+	// The current sequence has count slots, which begin at first and are every seconds apart.
+	first, every, count int64
+}
+
+func (f *rhythmFinder) addSpan(s span) {
+	for i := range int64(s.slots) {
+		f.addSlot(s.first + i*s.gap)
+		if f.count > 1 && f.every == s.gap {
+			f.count += int64(s.slots) - 1 - i
+			return
+		}
+	}
+}
+
+func (f *rhythmFinder) addSlot(slot int64) {
+	continues := f.count < 2 || slot == f.first+f.count*f.every
+	switch {
+	case continues:
+	case f.count >= minRegularSlots:
+		f.flush()
+	default:
+		f.dropFirst()
+	}
+	switch f.count {
+	case 0:
+		f.first = slot
+	case 1:
+		f.every = slot - f.first
+	}
+	f.count++
+}
+
+// dropFirst records the first slot of the current sequence as a single one.
+func (f *rhythmFinder) dropFirst() {
+	f.record(1, 1)
+	f.first += f.every
+	f.count--
+}
+
+// flush records the current sequence, and empties it.
+func (f *rhythmFinder) flush() {
+	if f.count >= minRegularSlots {
+		f.record(f.every, f.count)
+		f.count = 0
+	}
+	for f.count > 0 {
+		f.dropFirst()
+	}
+}
+
+// record records some slots from the first of the current sequence on.
+func (f *rhythmFinder) record(every, count int64) {
+	r := rhythm{f.column, every, f.first % every}
+	f.found[r] = append(f.found[r], period.Period{From: f.first, To: f.first + count*every})
 }

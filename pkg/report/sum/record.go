@@ -2,104 +2,148 @@ package sum
 
 import (
 	"encoding/binary"
-	"errors"
-	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
-// appendRecord appends the encoded sum of some pods of a namespace. All numbers
-// are varints, and each name follows its length. A record has:
+// A record is the sum of some pods of a namespace.
+type record struct {
+	namespace string
+	pods      map[string]bool
+	spans     []span
+	// values has each of width columns for the first slot of each span.
+	values []uint64
+	width  int
+
+	// step, if not 0, moves the sum of each step to the first slot that has the column, and leaves 0 in the others. That
+	// changes neither the mean of the step, nor that of a sum with other records, and zeros need almost no space.
+	step int64
+	// stepEnd is the end of the last slot's step. sumAt has the index in values of the step's sum of each column in summed.
+	stepEnd int64
+	summed  uint32
+	sumAt   [model.NumMetrics]int
+}
+
+// A span is a sequence of slots with the same columns. All values after its first slot are 0.
+type span struct {
+	// first is in Unix seconds. gap is the distance between the slots, and also that from the previous span.
+	first, gap int64
+	slots      int
+	has        uint32
+}
+
+func (s *span) last() int64 { return s.first + int64(s.slots-1)*s.gap }
+
+func newRecord(namespace string, width int, step int64) *record {
+	return &record{namespace: namespace, pods: map[string]bool{}, width: width, step: step}
+}
+
+// lastSlot returns the last slot in Unix seconds, or 0 if there is none.
+func (r *record) lastSlot() int64 {
+	if len(r.spans) == 0 {
+		return 0
+	}
+	return r.spans[len(r.spans)-1].last()
+}
+
+// add adds a run that follows the last slot.
+func (r *record) add(run *chunk.Run) {
+	length := max(r.step, 1) // Without a step, each slot has its own sums.
+	for i := 0; i < run.Len; {
+		if slot := run.Slot(i); slot >= r.stepEnd {
+			r.stepEnd = slot - slot%length + length
+			r.summed = 0
+		}
+		part := run.Slice(i, run.SlotsBefore(r.stepEnd))
+		r.addToStep(&part)
+		i += part.Len
+	}
+}
+
+// addToStep adds a run that lies in the current step.
+func (r *record) addToStep(run *chunk.Run) {
+	first := span{first: run.From, gap: run.From - r.lastSlot(), slots: 1, has: run.Has}
+	hasSpan := false
+	for column := range r.width {
+		sum := sumOf(run, column)
+		if sum == 0 {
+			continue
+		}
+		if r.summed>>column&1 == 0 {
+			if !hasSpan {
+				r.addSpan(first)
+				hasSpan = true
+			}
+			r.summed |= 1 << column
+			r.sumAt[column] = len(r.values) - r.width + column
+		}
+		r.values[r.sumAt[column]] += sum
+	}
+	if !hasSpan {
+		r.addZeros(first)
+	}
+	if run.Len > 1 {
+		r.addZeros(span{first: run.Slot(1), gap: run.Interval, slots: run.Len - 1, has: run.Has})
+	}
+}
+
+// sumOf returns the sum of a column, or 0 if it is absent.
+func sumOf(run *chunk.Run, column int) (sum uint64) {
+	if !run.HasColumn(column) {
+		return 0
+	}
+	for _, v := range run.Column(column) {
+		sum += v
+	}
+	return sum
+}
+
+// addSpan adds a span whose values are 0 so far.
+func (r *record) addSpan(s span) {
+	r.spans = append(r.spans, s)
+	r.values = append(r.values, make([]uint64, r.width)...)
+}
+
+// addZeros adds slots whose values stay 0. It extends the last span if it can.
+func (r *record) addZeros(s span) {
+	if n := len(r.spans); n > 0 && r.spans[n-1].gap == s.gap && r.spans[n-1].has == s.has {
+		r.spans[n-1].slots += s.slots
+		return
+	}
+	r.addSpan(s)
+}
+
+// valuesOf returns the values in the first slot of the span with an index.
+func (r *record) valuesOf(i int) []uint64 { return r.values[i*r.width:][:r.width] }
+
+// append appends the encoded record. All numbers are varints, and each name follows its length. It has:
 //
 //	the namespace, the number of pods, and their names
-//	for each run of points:
-//	    the seconds from one point to the next, starting from the previous run or from 0
+//	for each span:
+//	    its gap, which for the first span is the time of its first slot
 //	    the mask of the present columns
-//	    the number of points
-//	    each value of the first point, minus that of the previous run (signed)
-//
-// The values of a run's other points are 0.
-func appendRecord(b []byte, namespace string, pods map[string]bool, s *columnar.Series, width int) []byte {
-	b = binary.AppendUvarint(appendName(b, namespace), uint64(len(pods)))
-	for pod := range pods {
+//	    the number of slots
+//	    each value of the first slot, minus that of the previous span (signed)
+func (r *record) append(b []byte) []byte {
+	b = appendName(b, r.namespace)
+	b = binary.AppendUvarint(b, uint64(len(r.pods)))
+	for pod := range r.pods {
 		b = appendName(b, pod)
 	}
-	slot, before := int64(0), make([]uint64, width)
-	for points := s.Points(); len(points) > 0; {
-		first, gap, n := &points[0], points[0].Slot-slot, 1
-		for n < len(points) && points[n].Slot-points[n-1].Slot == gap && points[n].Has == first.Has && slices.Max(s.Values(&points[n])) == 0 {
-			n++
+	previous := make([]uint64, r.width)
+	for i, s := range r.spans {
+		b = binary.AppendUvarint(b, uint64(s.gap))
+		b = binary.AppendUvarint(b, uint64(s.has))
+		b = binary.AppendUvarint(b, uint64(s.slots))
+		for column, v := range r.valuesOf(i) {
+			b = binary.AppendVarint(b, int64(v-previous[column]))
 		}
-		for _, v := range [...]uint64{uint64(gap), uint64(first.Has), uint64(n)} {
-			b = binary.AppendUvarint(b, v)
-		}
-		for col, v := range s.Values(first) {
-			b, before[col] = binary.AppendVarint(b, int64(v-before[col])), v
-		}
-		slot, points = points[n-1].Slot, points[n:]
+		previous = r.valuesOf(i)
 	}
 	return b
 }
 
 func appendName(b []byte, name string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(name))), name...)
-}
-
-// Namespace returns the namespace of a record, or "" if it is corrupt.
-func Namespace(record []byte) string { return (&decoder{b: record}).name() }
-
-var errCorrupt = errors.New("corrupt sum of a namespace")
-
-// A decoder reads a record. After an error, it has no more bytes.
-type decoder struct {
-	b   []byte
-	err error
-}
-
-// number reads a number that must not exceed limit.
-func (d *decoder) number(limit uint64) uint64 {
-	n, size := binary.Uvarint(d.b)
-	if size <= 0 || n > limit {
-		d.b, d.err = nil, errCorrupt
-		return 0
-	}
-	d.b = d.b[size:]
-	return n
-}
-
-func (d *decoder) name() string {
-	n := d.number(1<<64 - 1)
-	if n > uint64(len(d.b)) {
-		d.b, d.err = nil, errCorrupt
-		return ""
-	}
-	name := string(d.b[:n])
-	d.b = d.b[n:]
-	return name
-}
-
-// points reads the runs into t. Their slots must lie in the range of q.
-func (d *decoder) points(t *chunk.Table, q *model.Query) {
-	width := q.Metrics.Len()
-	t.Lines, t.Values = t.Lines[:0], t.Values[:0]
-	slot, values, zeros := int64(0), make([]uint64, width), make([]uint64, width)
-	for len(d.b) > 0 {
-		gap, has := int64(d.number(uint64(max(0, q.To)))), uint32(d.number(1<<width-1))
-		// Node checks heldPoints after each block of a pod.
-		n := d.number(uint64(heldPoints + model.BlockSeconds - len(t.Lines)))
-		for col := range values {
-			zigzag := d.number(1<<64 - 1)
-			values[col] += zigzag>>1 ^ -(zigzag & 1)
-		}
-		for row := values; n > 0; row, n = zeros, n-1 {
-			slot += gap
-			if gap == 0 || has == 0 || slot < q.From || slot > q.To {
-				d.b, d.err = nil, errCorrupt
-				return
-			}
-			t.Lines, t.Values = append(t.Lines, chunk.Line{Slot: slot, Has: has}), append(t.Values, row...)
-		}
-	}
 }

@@ -58,7 +58,7 @@ func TestDayOfManyNodes(t *testing.T) {
 		var bins columnar.Bins
 		var means columnar.Series
 		bins.Reset("", q.Step, q.Agg, q.Metrics.List())
-		bins.AddSeries(totals.Sorted()[0].Slots(new(columnar.Series)))
+		totals.Sorted()[0].Downsample(&bins)
 		bins.Points(&means)
 		if means.Len() != steps || slices.ContainsFunc(means.Points(), func(p columnar.Point) bool { return means.Values(&p)[0] != nodes*1e9 }) {
 			t.Errorf("at %d s: %d steps, want %d with one core per node", resolution, means.Len(), steps)
@@ -69,23 +69,27 @@ func TestDayOfManyNodes(t *testing.T) {
 func TestPresenceHasExactlyItsSlots(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	present := presence{}
-	want := map[int64]uint32{}
-	for _, every := range []int64{15, 15, 10, 60} {
-		var lines []chunk.Line
-		for slot := int64(t0); slot < t0+day/10; slot += every {
-			if has := min(3, random.Uint32N(12)); has != 0 {
-				lines = append(lines, chunk.Line{Slot: slot, Has: has})
-				want[slot] |= has
+	var want [2][]int64 // by column
+	for _, gap := range []int64{15, 15, 10, 60} {
+		var spans []span
+		for slot := int64(t0); slot < t0+day/10; {
+			s := span{first: slot, gap: gap, slots: 1 + random.IntN(5), has: min(3, random.Uint32N(6))}
+			spans = append(spans, s)
+			for ; slot <= s.last(); slot += gap {
+				for column := range want {
+					if s.has>>column&1 != 0 {
+						want[column] = append(want[column], slot)
+					}
+				}
 			}
 		}
-		present.add(lines, 2)
+		present.add(spans, len(want))
 	}
-	var series columnar.Series
-	series.Reset("", []model.Metric{model.CPU, model.WorkingSet})
-	present.addZeros(&series)
-	differs := func(p columnar.Point) bool { return p.Has != want[p.Slot] }
-	if series.Len() != len(want) || slices.ContainsFunc(series.Points(), differs) {
-		t.Errorf("the %d slots are not the %d that were added", series.Len(), len(want))
+	for column, slots := range want {
+		slices.Sort(slots)
+		if got := present.slotsOf(nil, column); !slices.Equal(got, slices.Compact(slots)) {
+			t.Errorf("the %d slots of column %d are not those that were added", len(got), column)
+		}
 	}
 }
 
@@ -101,7 +105,7 @@ func FuzzAdd(f *testing.F) {
 			t.Errorf("a record with the error %v was added", err)
 		}
 		for _, total := range totals.Sorted() {
-			if slices.ContainsFunc(total.Slots(new(columnar.Series)).Points(), func(p columnar.Point) bool { return p.Slot < q.From || p.Slot > q.To }) {
+			if slices.ContainsFunc(total.present.slotsOf(nil, 0), func(slot int64) bool { return slot < q.From || slot > q.To }) {
 				t.Error("a slot is outside the range")
 			}
 		}

@@ -22,16 +22,21 @@ type Total struct {
 	present presence
 }
 
-// Slots returns the sum in each slot. Its columns are the query's metrics, in ascending order. If the query is for means
-// of steps, only those means are meaningful, not the single slots. It may overwrite buffer.
-func (t *Total) Slots(buffer *columnar.Series) *columnar.Series {
+// Slots returns the sum in each slot. Its columns are the query's metrics, in ascending order. The query must not be for
+// means of steps.
+func (t *Total) Slots() *columnar.Series { return &t.points }
+
+// Downsample adds the sums to empty bins, which must have the query's step, aggregate and metrics.
+func (t *Total) Downsample(bins *columnar.Bins) {
+	bins.AddSeries(&t.points)
 	if len(t.present) == 0 {
-		return &t.points
+		return
 	}
-	buffer.Reset("", t.points.Metrics())
-	buffer.Sum(&t.points)
-	t.present.addZeros(buffer)
-	return buffer
+	var slots []int64
+	for column := range t.points.Metrics() {
+		slots = t.present.slotsOf(slots[:0], column)
+		bins.SetSlots(column, slots)
+	}
 }
 
 // Read adds up the series of a reader whose request has Sum set and no step. It
@@ -71,13 +76,18 @@ type Totals struct {
 	columns []model.Metric
 	byName  map[string]*Total
 	pods    map[[2]string]bool // by namespace and name
-	table   chunk.Table        // scratch
-	record  columnar.Series    // scratch
+	// These hold the last record.
+	record record
+	table  chunk.Table
+	series columnar.Series
 }
 
 // NewTotals returns empty totals for the query that the nodes received.
 func NewTotals(q model.Query) *Totals {
-	return &Totals{query: q, columns: q.Metrics.List(), byName: map[string]*Total{}, pods: map[[2]string]bool{}}
+	return &Totals{
+		query: q, columns: q.Metrics.List(), byName: map[string]*Total{}, pods: map[[2]string]bool{},
+		record: record{width: q.Metrics.Len()},
+	}
 }
 
 // The approximate memory of a namespace or pod without its name, of a point
@@ -87,14 +97,14 @@ const entryBytes, pointBytes, valueBytes = 128, 32, 8
 // Add adds a record of [Node], and returns by about how many bytes t has grown.
 // It does not panic on any input, and does not retain the record. After an
 // error, t is unchanged.
-func (t *Totals) Add(record []byte) (grown int, err error) {
-	d := decoder{b: record}
+func (t *Totals) Add(encoded []byte) (grown int, err error) {
+	d := decoder{b: encoded}
 	namespace := d.name()
 	var pods []string
-	for n := d.number(uint64(len(record))); n > 0 && d.err == nil; n-- {
+	for n := d.number(uint64(len(encoded))); n > 0 && d.err == nil; n-- {
 		pods = append(pods, d.name())
 	}
-	d.points(&t.table, &t.query)
+	d.spans(&t.record, &t.query)
 	if d.err != nil || namespace == "" {
 		return 0, errCorrupt
 	}
@@ -112,29 +122,34 @@ func (t *Totals) Add(record []byte) (grown int, err error) {
 			grown += entryBytes + len(pod)
 		}
 	}
-	if isForMeans(&t.query) {
-		grown += total.present.add(t.table.Lines, len(t.columns))
-		dropZeros(&t.table, len(t.columns))
+	forMeans := isForMeans(&t.query)
+	if forMeans {
+		grown += total.present.add(t.record.spans, len(t.columns))
 	}
 	before := total.points.Len()
-	t.record.Reset("", t.columns)
-	t.record.AddTable(&t.table)
-	total.points.Sum(&t.record)
+	total.points.Sum(t.pointsOfRecord(!forMeans))
 	return grown + (total.points.Len()-before)*(pointBytes+valueBytes*len(t.columns)), nil
 }
 
-// dropZeros removes the lines whose values are all 0.
-func dropZeros(t *chunk.Table, width int) {
-	lines := t.Lines[:0]
-	values := t.Values[:0]
-	for i, l := range t.Lines {
-		if row := t.Values[i*width:][:width]; slices.Max(row) > 0 {
-			lines = append(lines, l)
-			values = append(values, row...)
+// pointsOfRecord returns the slots of the last record. Unless withZeros is set, it omits those whose values are all 0.
+func (t *Totals) pointsOfRecord(withZeros bool) *columnar.Series {
+	lines, values := t.table.Lines[:0], t.table.Values[:0]
+	zeros := make([]uint64, len(t.columns))
+	for i, s := range t.record.spans {
+		if first := t.record.valuesOf(i); withZeros || slices.Max(first) > 0 {
+			lines = append(lines, chunk.Line{Slot: s.first, Has: s.has})
+			values = append(values, first...)
+		}
+		for slot := s.first + s.gap; withZeros && slot <= s.last(); slot += s.gap {
+			lines = append(lines, chunk.Line{Slot: slot, Has: s.has})
+			values = append(values, zeros...)
 		}
 	}
-	t.Lines = lines
-	t.Values = values
+	t.table.Lines = lines
+	t.table.Values = values
+	t.series.Reset("", t.columns)
+	t.series.AddTable(&t.table)
+	return &t.series
 }
 
 // Sorted returns the totals, sorted by namespace.

@@ -20,6 +20,11 @@ func (a *adder) add(s stretch) {
 	if s.interval == 0 {
 		return
 	}
+	isWholeBlock := s.from == a.sums.from && s.interval == a.sums.interval && len(s.values) == len(a.sampled)
+	if isWholeBlock { // Nearly all samples are, and need no division.
+		a.addAt(0, s.values)
+		return
+	}
 	if block := model.BlockOf(s.from); block != a.sums.from || len(a.sampled) == 0 {
 		a.flush()
 		a.reset(block, gcd(model.BlockSeconds, s.interval))
@@ -34,7 +39,11 @@ func (a *adder) add(s stretch) {
 	if s.interval > a.sums.interval {
 		values = repeatEach(values, s.interval/a.sums.interval)
 	}
-	first := offset / a.sums.interval
+	a.addAt(offset/a.sums.interval, values)
+}
+
+// addAt adds values to the sums from the index first on.
+func (a *adder) addAt(first int64, values []uint64) {
 	sums := a.sums.values[first:]
 	sampled := a.sampled[first:]
 	for i := range min(len(values), len(sums), len(sampled)) {

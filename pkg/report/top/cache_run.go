@@ -32,6 +32,8 @@ type CacheRun struct {
 	sampledSlots [2]period.Set
 	// reduced has the sums of the namespaces from which the tails of other nodes were taken out.
 	reduced map[string]slotRing
+	// scratch has room for the values of one stretch.
+	scratch []uint64
 }
 
 // Run begins to run a cacheable operation. It returns nil unless the cache has its period and ends with it.
@@ -150,7 +152,7 @@ func (r *CacheRun) setUnborn(p *part, s *cachedSeries) {
 
 // stretch returns the values of a metric in some slots. They are valid until the next call.
 func (r *CacheRun) stretch(ring slotRing, metric int, slots period.Period) stretch {
-	values := r.node.scratch[:0]
+	values := r.scratch[:0]
 	i := int(r.cache.index(slots.From))
 	for slot := slots.From; slot < slots.To; slot += r.cache.interval {
 		values = append(values, ring[i][metric])
@@ -159,7 +161,7 @@ func (r *CacheRun) stretch(ring slotRing, metric int, slots period.Period) stret
 			i = 0
 		}
 	}
-	r.node.scratch = values
+	r.scratch = values
 	return stretch{from: slots.From, interval: r.cache.interval, values: values}
 }
 

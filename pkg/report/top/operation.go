@@ -74,8 +74,6 @@ type node struct {
 	parts  map[key]*part
 	groups map[key]*group
 	sum    summary
-	// scratch has room for the values of one stretch.
-	scratch []uint64
 }
 
 // A part is the node itself, a pod or a container.

@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -94,16 +93,18 @@ func requireOneOf(q *model.Query, label string, values map[string]bool) {
 func (n *node) readOwn(s *state.Source) error {
 	q := n.ownQuery()
 	var slots track
-	_, err := query.ReadBlocks(q, s.Chunks(q), columns(), func(own *query.Series) {
-		for _, point := range own.Points() {
-			if slot := n.slotOf(&point); slot.From >= n.From && slots.follows(slot) {
-				n.newest = slot
-				slots.cover(slot)
-				slots.lastSlot = slot.From
+	_, err := query.Blocks{Query: q, Columns: columns()}.Read(s.Chunks(q), func(own *query.RunSeries) {
+		for run := range n.slotsOf(own.Runs) {
+			first := n.firstNew(&slots, &run)
+			if first == run.Len {
+				continue
 			}
+			n.newest = period.Period{From: run.Last(), To: run.End()}
+			slots.cover(period.Period{From: run.Slot(first), To: run.End()})
+			slots.lastSlot = run.Last()
 		}
 		if n.Of == Nodes {
-			n.add(n.part(key{name: n.name}, ""), own)
+			n.add(n.part(key{name: n.name}, ""), own.Runs)
 		}
 	})
 	n.timeline = slots.sampled
@@ -114,87 +115,77 @@ func (n *node) readOwn(s *state.Source) error {
 func (n *node) readPods(s *state.Source, q model.Query, wants func(pod key) bool) error {
 	stored := q
 	stored.Sum = false // a source that is another agent would add up the containers itself
-	chunks := s.Chunks(stored)
+	blocks := query.Blocks{Query: q, Columns: columns()}
 	if wants != nil {
-		chunks = wanted(chunks, wants)
+		blocks.Selects = func(namespace, pod string) bool { return wants(key{namespace: namespace, name: pod}) }
 	}
-	_, err := query.ReadBlocks(q, chunks, columns(), func(of *query.Series) {
-		if q.Sum || of.Container != "" {
-			n.add(n.part(key{namespace: of.Namespace, name: of.Pod}, of.Container), of)
-		}
+	_, err := blocks.Read(s.Chunks(stored), func(of *query.RunSeries) {
+		n.add(n.part(key{namespace: of.Namespace, name: of.Pod}, of.Container), of.Runs)
 	})
 	return err
 }
 
-// wanted drops the chunks of other pods before they are decoded.
-func wanted(chunks iter.Seq2[[]byte, error], wants func(pod key) bool) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for b, err := range chunks {
-			c, invalid := chunk.Parse(b)
-			isOther := err == nil && invalid == nil && !wants(key{namespace: c.Pod.Namespace, name: c.Pod.Name})
-			if !isOther && !yield(b, err) {
-				return
+// slotsOf yields some runs in the slots of the request. Unless that is weighted, each sample counts for the caller's slot
+// which contains it. That slot may begin before the period, and may have several samples.
+func (n *node) slotsOf(runs []chunk.Run) iter.Seq[chunk.Run] {
+	return func(yield func(chunk.Run) bool) {
+		for _, run := range runs {
+			length := run.Len
+			if !n.Weighted && run.Interval != n.Resolution {
+				length = 1
+			}
+			for i := 0; i < run.Len; i += length {
+				part := run.Slice(i, i+length)
+				if !n.Weighted {
+					part.From -= part.From % n.Resolution
+					part.Interval = n.Resolution
+				}
+				if !yield(part) {
+					return
+				}
 			}
 		}
 	}
 }
 
-// slotOf returns the slot of a point. Unless the request is weighted, that is the caller's slot which
-// contains the point, and it may begin before the period.
-func (n *node) slotOf(p *columnar.Point) period.Period {
-	if n.Weighted {
-		return period.Period{From: p.Slot, To: p.Slot + int64(p.Interval)}
+// firstNew returns the index of the first slot of a run that lies in the period and follows all samples of a track. It returns
+// the run's length if there is none.
+func (n *node) firstNew(t *track, run *chunk.Run) int {
+	if len(t.sampled) == 0 {
+		return run.SlotsBefore(n.From)
 	}
-	from := p.Slot - p.Slot%n.Resolution
-	return period.Period{From: from, To: from + n.Resolution}
+	return run.SlotsBefore(max(n.From, t.lastSlot+1))
 }
 
 // add adds the samples of a part in one block.
-func (n *node) add(p *part, s *query.Series) {
-	points := s.Points()
-	if len(points) > 0 && p.until() == 0 && points[0].Start() > n.From {
-		first := n.slotOf(&points[0])
-		interval := first.To - first.From
-		p.unborn = period.Period{From: (n.From + interval - 1) / interval * interval, To: first.From}
-	}
-	n.scratch = slices.Grow(n.scratch, len(points))
-	for m := range p.tracks {
-		t := &p.tracks[m]
-		for rest := points; len(rest) > 0; {
-			slot := n.slotOf(&rest[0])
-			counts := rest[0].Has&(1<<m) != 0 && slot.From >= n.From && t.follows(slot)
-			if !counts {
-				rest = rest[1:]
-				continue
+func (n *node) add(p *part, runs []chunk.Run) {
+	isFirst := true
+	for run := range n.slotsOf(runs) {
+		if isFirst && run.Start > n.From && p.until() == 0 {
+			firstSlot := (n.From + run.Interval - 1) / run.Interval * run.Interval
+			p.unborn = period.Period{From: firstSlot, To: run.From}
+		}
+		isFirst = false
+		for m := range p.tracks {
+			if run.HasColumn(m) {
+				n.addColumn(p, m, &run)
 			}
-			next := rest
-			if slot.From < t.sampled.Bounds().To {
-				next = rest[:1] // See [track.add].
-			}
-			samples := readStretch(n.scratch, s.Series, next, m, slot)
-			n.addStretch(p, m, samples)
-			rest = rest[len(samples.values):]
 		}
 	}
 }
 
-// readStretch returns the longest stretch of a metric at the start of some points. The first point must have
-// the metric, in the slot first. The values are in buffer, whose capacity must suffice for all points.
-func readStretch(buffer []uint64, s *columnar.Series, points []columnar.Point, metric int, first period.Period) stretch {
-	interval := first.To - first.From
-	mask := uint32(1) << metric
-	values := buffer[:len(points)]
-	values[0] = s.Values(&points[0])[metric]
-	n := 1
-	for slot := first.To; n < len(points); slot += interval {
-		p := &points[n]
-		if p.Slot != slot || int64(p.Interval) != interval || p.Has&mask == 0 {
-			break
+// addColumn adds one metric of a run to a part.
+func (n *node) addColumn(p *part, metric int, run *chunk.Run) {
+	t := &p.tracks[metric]
+	values := run.Column(metric)
+	for i := n.firstNew(t, run); i < run.Len; {
+		samples := stretch{from: run.Slot(i), interval: run.Interval, values: values[i:]}
+		if samples.from < t.sampled.Bounds().To {
+			samples.values = samples.values[:1] // See [track.add].
 		}
-		values[n] = s.Values(p)[metric]
-		n++
+		n.addStretch(p, metric, samples)
+		i += len(samples.values)
 	}
-	return stretch{from: first.From, interval: interval, values: values[:n]}
 }
 
 // addStretch adds samples of one metric to a part. It may overwrite their values.

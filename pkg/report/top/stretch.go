@@ -2,7 +2,8 @@ package top
 
 import (
 	"iter"
-	"math/bits"
+
+	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 )
 
 // A stretch holds the values of one metric in consecutive slots of equal length. Times and buckets are
@@ -18,25 +19,10 @@ func (s stretch) slot(i int) int64 { return s.from + int64(i)*s.interval }
 func (s stretch) end() int64 { return s.slot(len(s.values)) }
 
 // total returns the sum of the values, each weighted by its seconds.
-func (s stretch) total() float64 {
-	var low, high uint64
-	for _, v := range s.values {
-		var carry uint64
-		low, carry = bits.Add64(low, v, 0)
-		high += carry
-	}
-	return (float64(high)*(1<<64) + float64(low)) * float64(s.interval)
-}
+func (s stretch) total() float64 { return usage.Sum(s.values) * float64(s.interval) }
 
 // extremes returns the lowest and the highest value. The stretch must have a value.
-func (s stretch) extremes() (low, high uint64) {
-	low = s.values[0]
-	for _, v := range s.values {
-		low = min(low, v)
-		high = max(high, v)
-	}
-	return low, high
-}
+func (s stretch) extremes() (low, high uint64) { return usage.Extremes(s.values) }
 
 // split yields pieces that each lie in one bucket, in order. It cuts a slot that spans several buckets.
 func (s stretch) split(g grid) iter.Seq2[int, stretch] {

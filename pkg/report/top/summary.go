@@ -82,11 +82,6 @@ type track struct {
 	peakAtMost float64
 }
 
-// follows reports whether a slot is later than those of all samples.
-func (t *track) follows(slot period.Period) bool {
-	return len(t.sampled) == 0 || slot.From > t.lastSlot
-}
-
 // cover adds a period to the sampled time, and returns the part of it that is new.
 func (t *track) cover(p period.Period) period.Period {
 	last := len(t.sampled) - 1

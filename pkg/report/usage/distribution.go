@@ -53,19 +53,30 @@ func (d *Distribution) AddTimes(v uint64, n uint32) {
 
 // AddAll adds each of some values n times.
 func (d *Distribution) AddAll(values []uint64, n uint32) {
-	if n == 0 {
+	if n == 0 || len(values) == 0 {
 		return
 	}
-	highest := d.Highest
-	for _, v := range values {
-		b := bucketOf(v)
-		if b < d.first || b >= d.first+len(d.counts) {
-			d.span(b, b+1)
-		}
-		d.count(b, n)
-		highest = max(highest, v)
+	low, high := Extremes(values)
+	d.Highest = max(d.Highest, high)
+	first, last := bucketOf(low), bucketOf(high)
+	d.span(first, last+1)
+	if first == last { // Memory is often that steady.
+		d.count(first, uint32(min(uint64(n)*uint64(len(values)), math.MaxUint32)))
+		return
 	}
-	d.Highest = highest
+	for _, v := range values {
+		d.count(bucketOf(v), n)
+	}
+}
+
+// Extremes returns the lowest and the highest of some values. There must be one.
+func Extremes(values []uint64) (low, high uint64) {
+	low = values[0]
+	for _, v := range values {
+		low = min(low, v)
+		high = max(high, v)
+	}
+	return low, high
 }
 
 // Repeat multiplies the count of each value by n, which must not be 0.

@@ -1,14 +1,15 @@
 package usage
 
 import (
-	"iter"
-
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
+// The indexes of columns.
+const cpuColumn, memoryColumn = 0, 1
+
 // columns lists the metrics that are summarized.
-var columns = []model.Metric{model.CPU, model.WorkingSet}
+var columns = []model.Metric{cpuColumn: model.CPU, memoryColumn: model.WorkingSet}
 
 // Query returns the query for the containers of a namespace, or of all
 // namespaces if it is empty. from and to bound the slots, in Unix seconds.
@@ -16,8 +17,5 @@ func Query(namespace string, from, to int64) model.Query {
 	return model.Query{Pods: true, NoOwn: true, Namespace: namespace, From: from, To: to, Metrics: model.MetricsOf(columns...)}
 }
 
-// Read calls visit with the CPU and memory of each container in each block. It works like
-// [query.ReadBlocks]. q must be a result of [Query].
-func Read(q model.Query, chunks iter.Seq2[[]byte, error], visit func(*query.Series)) (known bool, failed error) {
-	return query.ReadBlocks(q, chunks, columns, visit)
-}
+// Blocks returns a reader of the CPU and memory of each container. q must be a result of [Query].
+func Blocks(q model.Query) query.Blocks { return query.Blocks{Query: q, Columns: columns} }

@@ -110,12 +110,14 @@ func stored(chunks ...[]byte) iter.Seq2[[]byte, error] {
 func read(t testing.TB, q model.Query, chunks iter.Seq2[[]byte, error]) (map[Container]*Use, error) {
 	t.Helper()
 	all := map[Container]*Use{}
-	_, failed := Read(q, chunks, func(s *query.Series) {
+	_, failed := Blocks(q).Read(chunks, func(s *query.RunSeries) {
 		container := Container{s.Namespace, s.Pod, s.Container}
 		if all[container] == nil {
 			all[container] = &Use{}
 		}
-		all[container].Add(&q, s.Series, s.Points())
+		for i := range s.Runs {
+			all[container].Add(&q, &s.Runs[i])
+		}
 	})
 	for container, u := range all {
 		decoded := &Use{}

@@ -6,8 +6,8 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A Container identifies a container across its restarts.
@@ -46,38 +46,44 @@ func (u *Use) Covered(q *model.Query) float64 {
 // buckets.
 const nanocores = 1_000_000
 
-// Add adds consecutive points of a series that [Read] visits. It returns the sums of their millicores and bytes.
-func (u *Use) Add(q *model.Query, s *columnar.Series, points []columnar.Point) (cpu, memory float64) {
-	u.see(q, points)
-	const usual = model.BlockSeconds / 15 // points in a block
-	millicores := make([]uint64, 0, usual)
-	bytes := make([]uint64, 0, usual)
-	for i := range points {
-		p := &points[i]
-		values := s.Values(p)
-		if p.Has&1 != 0 {
-			rounded := (values[0] + nanocores/2) / nanocores
-			millicores = append(millicores, rounded)
-			cpu += float64(rounded)
+// Add adds a run that [Blocks] has read, and overwrites its values. It returns the sums of its millicores and bytes.
+func (u *Use) Add(q *model.Query, run *chunk.Run) (cpu, memory float64) {
+	u.see(q, run)
+	if run.HasColumn(cpuColumn) {
+		millicores := run.Column(cpuColumn)
+		for i, v := range millicores {
+			millicores[i] = (v + nanocores/2) / nanocores
 		}
-		if p.Has&2 != 0 {
-			bytes = append(bytes, values[1])
-			memory += float64(values[1])
-		}
+		u.CPU.AddAll(millicores, 1)
+		cpu = Sum(millicores)
 	}
-	u.CPU.AddAll(millicores, 1)
-	u.Memory.AddAll(bytes, 1)
+	if run.HasColumn(memoryColumn) {
+		bytes := run.Column(memoryColumn)
+		u.Memory.AddAll(bytes, 1)
+		memory = Sum(bytes)
+	}
 	return cpu, memory
 }
 
-// see notes the parts of the time range in which some points lie. There must be one.
-func (u *Use) see(q *model.Query, points []columnar.Point) {
-	partOf := func(p columnar.Point) int64 { return (p.Slot - q.From) * parts(q) / (q.To - q.From + 1) }
-	if partOf(points[0]) == partOf(points[len(points)-1]) {
-		points = points[:1]
+// Sum returns the sum of some values, which may exceed 64 bits.
+func Sum(values []uint64) float64 {
+	var low, high uint64
+	for _, v := range values {
+		var carry uint64
+		low, carry = bits.Add64(low, v, 0)
+		high += carry
 	}
-	for _, p := range points {
-		u.seen |= 1 << partOf(p)
+	return float64(high)*(1<<64) + float64(low)
+}
+
+// see records the parts of the time range in which the slots of a run lie.
+func (u *Use) see(q *model.Query, run *chunk.Run) {
+	count, seconds := parts(q), q.To-q.From+1
+	for i := 0; i < run.Len; {
+		part := (run.Slot(i) - q.From) * count / seconds
+		u.seen |= 1 << part
+		nextPart := q.From + ((part+1)*seconds+count-1)/count
+		i = max(i+1, run.SlotsBefore(nextPart))
 	}
 }
 

@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"iter"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -53,7 +52,9 @@ func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) 
 	}
 	var unreadable error
 	if s.Node != "" && !u.NoSamples && !u.Empty() {
-		_, unreadable = usage.Read(j.query, j.noteUIDs(s.Chunks(j.query)), j.addSeries)
+		blocks := usage.Blocks(j.query)
+		blocks.SeePod = j.notePod
+		_, unreadable = blocks.Read(s.Chunks(j.query), j.addSeries)
 	}
 	for _, r := range j.records {
 		b, err := json.Marshal(r)
@@ -173,21 +174,10 @@ func revision(o *state.Object) string {
 	return fmt.Sprintf("%08x", hash.Sum32())
 }
 
-// noteUIDs passes chunks on, and notes the pods that are not in the log.
-func (j *join) noteUIDs(chunks iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for b, err := range chunks {
-			if c, invalid := query.Parse(b, true); err == nil && invalid == nil {
-				j.named(PodName{c.Pod.Namespace, c.Pod.Name}).note(c.Pod.UID)
-			}
-			if !yield(b, err) {
-				return
-			}
-		}
-	}
-}
-
-func (n *namesakes) note(uid string) {
+// notePod records a pod that has samples, if it is not in the log.
+func (j *join) notePod(sampled model.PodRef) {
+	n := j.named(PodName{sampled.Namespace, sampled.Name})
+	uid := sampled.UID
 	if n.others[uid] || slices.ContainsFunc(n.pods, func(p *pod) bool { return uid == p.UID || uid == p.Pod.KubeletUID }) {
 		return
 	}
@@ -211,30 +201,45 @@ func (n *namesakes) startedAt(start int64) *pod {
 }
 
 // addSeries adds the samples of one container in one block.
-func (j *join) addSeries(s *query.Series) {
+func (j *join) addSeries(s *query.RunSeries) {
 	n := j.named(PodName{s.Namespace, s.Pod})
-	ownerOf := func(p *columnar.Point) *pod { return n.startedAt(cmp.Or(p.Start(), p.Slot)) }
-	for points := s.Points(); len(points) > 0; {
-		start := points[0].Start()
-		owner := ownerOf(&points[0])
-		count := 1
-		for count < len(points) && (start != 0 && points[count].Start() == start || ownerOf(&points[count]) == owner) {
-			count++
+	for _, rest := range s.Runs {
+		for rest.Len > 0 {
+			run := rest.Slice(0, n.slotsOfOnePod(&rest))
+			rest = rest.Slice(run.Len, rest.Len)
+			r := j.recordOf(n.startedAt(cmp.Or(run.Start, run.From)), n, &s.Entity)
+			j.addRun(r, s.Container, &run)
 		}
-		r := j.recordOf(owner, n, s)
-		c := r.container(s.Container)
-		cpu, memory := c.Use.Add(&j.query, s.Series, points[:count])
-		c.CPUSum += cpu
-		c.MemorySum += memory
-		sampled := period.Period{From: points[0].Slot, To: points[count-1].Slot + 1}
-		c.Sampled = span(c.Sampled, sampled)
-		r.Existed = span(r.Existed, sampled)
-		points = points[count:]
 	}
 }
 
+// slotsOfOnePod returns how many of the first slots of a run belong to the same pod. Without the start of the container, a slot
+// belongs to the pod that existed then.
+func (n *namesakes) slotsOfOnePod(run *chunk.Run) int {
+	if run.Start != 0 {
+		return run.Len
+	}
+	for _, p := range n.pods {
+		if p.Created > run.From {
+			return run.SlotsBefore(p.Created)
+		}
+	}
+	return run.Len
+}
+
+// addRun adds samples of a container to a record.
+func (j *join) addRun(r *Record, container string, run *chunk.Run) {
+	c := r.container(container)
+	cpu, memory := c.Use.Add(&j.query, run)
+	c.CPUSum += cpu
+	c.MemorySum += memory
+	sampled := period.Period{From: run.From, To: run.Last() + 1}
+	c.Sampled = span(c.Sampled, sampled)
+	r.Existed = span(r.Existed, sampled)
+}
+
 // recordOf returns the record of a pod that has samples. p is nil if the pod is not in the log.
-func (j *join) recordOf(p *pod, n *namesakes, s *query.Series) *Record {
+func (j *join) recordOf(p *pod, n *namesakes, s *query.Entity) *Record {
 	if p != nil {
 		if p.record == nil {
 			j.count(p)

@@ -1,0 +1,110 @@
+package aggregate
+
+import (
+	"math"
+	"slices"
+)
+
+// Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
+// its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
+// A stale marker ends the value of a plain selector, and the other functions ignore it. argument is the
+// horizon of predict_linear in seconds, or the quantile of [Quantile], which must be from 0 to 1.
+func (f Function) Steps(values []float64, points []Point, start, step, length int64, argument float64) {
+	f.StepsOr(math.NaN(), values, points, start, step, length, argument)
+}
+
+// StepsOr is like [Function.Steps], but sets a step without a value to none. It is for series in which
+// NaN is a value.
+func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64, argument float64) {
+	if f == "" {
+		selectSteps(none, values, points, start, step, length)
+		return
+	}
+	isCounter := f == "rate" || f == "increase"
+	w := &window{rising: isCounter && isRising(points), argument: argument}
+	if !w.rising && hasMarker(points) { // A marker is NaN, and so never rises.
+		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
+		w.rising = isCounter && isRising(points)
+	}
+	per := 0.0 // the period to which a counter's growth is scaled, in milliseconds
+	switch {
+	case w.rising && f == "rate":
+		per = 1000
+	case w.rising && f == "increase":
+		per = float64(length)
+	}
+	value := functions[f]
+	var begins, ends cursor
+	for i := range values {
+		end := start + int64(i)*step
+		from, to := begins.after(points, end-length), ends.after(points, end)
+		values[i] = none
+		if from >= to {
+			continue
+		}
+		// Usually a counter extends to both ends of the window. Extrapolation then equals its
+		// slope.
+		if first, last := points[from], points[to-1]; per > 0 && first.T < last.T {
+			grown, span := last.V-first.V, last.T-first.T
+			if max(first.T-(end-length), end-last.T)*int64(to-from-1) <= span && first.V >= grown {
+				values[i] = grown * per / float64(span)
+				continue
+			}
+		}
+		w.points, w.from, w.to = points[from:to], end-length, end
+		if v, ok := value(w); ok {
+			values[i] = v
+		}
+	}
+}
+
+// selectSteps implements [Function.StepsOr] for a plain selector.
+func selectSteps(none float64, values []float64, points []Point, start, step, length int64) {
+	var ends cursor
+	for i := range values {
+		end := start + int64(i)*step
+		values[i] = none
+		if to := ends.after(points, end); to > 0 && points[to-1].T > end-length {
+			values[i] = points[to-1].V
+		}
+	}
+}
+
+// isRising reports whether no value is NaN or below its predecessor.
+func isRising(points []Point) bool {
+	previous := math.Inf(-1)
+	for _, p := range points {
+		rises := previous <= p.V
+		if !rises {
+			return false
+		}
+		previous = p.V
+	}
+	return true
+}
+
+func hasMarker(points []Point) bool {
+	for _, p := range points {
+		if p.IsStale() {
+			return true
+		}
+	}
+	return false
+}
+
+// A cursor finds ascending times in some points. Steps are regular, so it first moves as far as the last time.
+type cursor struct{ at, stride int }
+
+// after returns the index of the first point after a time.
+func (c *cursor) after(points []Point, t int64) int {
+	i := min(c.at+c.stride, len(points))
+	for i > c.at && points[i-1].T > t {
+		i--
+	}
+	for i < len(points) && points[i].T <= t {
+		i++
+	}
+	c.stride = i - c.at
+	c.at = i
+	return i
+}

@@ -43,3 +43,17 @@ func (b bitmap) spread(values []uint64) {
 		values[i] = values[from] & -uint64(bit)
 	}
 }
+
+// repeat sets each value to an element of distinct. It begins with the first, and takes the next at each index in the set.
+func (b bitmap) repeat(values, distinct []uint64) {
+	at := 0
+	for _, set := range b {
+		eight := values[:min(8, len(values))]
+		for i := range eight {
+			at += int(set & 1)
+			set >>= 1
+			eight[i] = distinct[at]
+		}
+		values = values[len(eight):]
+	}
+}

@@ -73,24 +73,25 @@ type columnReader struct {
 	current [NumColumns][]byte
 	rows    int
 
-	strip, workingSet strip
+	strips             stripDecoder
+	values, workingSet []uint64 // scratch
 }
 
 // open finds the columns of a chunk.
 func (r *columnReader) open(c *Chunk) error {
-	in := input{rest: c.body}
+	in := input{all: c.body}
 	r.header = c.Header
 	r.slots = int(c.slots())
-	r.entities = input{rest: in.string()}
+	r.entities = input{all: in.string()}
 	r.has = 0
 	r.rows = 0
-	for len(in.rest) > 0 {
+	for in.more() {
 		id := in.byte()
 		if id >= NumColumns || r.has>>id != 0 {
 			return corrupt("order of the columns")
 		}
 		r.has |= 1 << id
-		r.unread[id] = input{rest: in.string()}
+		r.unread[id] = input{all: in.string()}
 	}
 	if in.failed {
 		return corrupt("length of a column")
@@ -104,7 +105,7 @@ func (r *columnReader) metrics() model.Metrics {
 }
 
 // more reports whether another entity follows.
-func (r *columnReader) more() bool { return len(r.entities.rest) > 0 }
+func (r *columnReader) more() bool { return r.entities.more() }
 
 // next advances to the next entity, and empties t for it. It returns the entity's slots.
 func (r *columnReader) next(t *Table) (slots bitmap, _ error) {
@@ -166,16 +167,21 @@ func (r *columnReader) readValues(t *Table, columns []model.Metric) error {
 	size := len(t.Lines) * len(columns)
 	t.Values = slices.Grow(t.Values, size)[:size]
 	clear(t.Values)
+	r.values = slices.Grow(r.values[:0], len(t.Lines))[:len(t.Lines)]
 	for i, m := range columns {
-		if err := r.decodeMetric(t.Name, m, len(t.Lines)); err != nil {
+		if len(r.stripOf(m, t.Name)) == 0 {
+			continue
+		}
+		present, err := r.decodeMetric(r.values, t.Name, m)
+		if err != nil {
 			return err
 		}
 		if m == model.Measured {
-			for row := range r.strip.values {
-				r.strip.values[row] += uint64(t.Lines[row].Slot)
+			for row, line := range t.Lines {
+				r.values[row] += uint64(line.Slot)
 			}
 		}
-		t.setColumn(i, len(columns), &r.strip)
+		t.setColumn(i, len(columns), r.values, present)
 	}
 	return nil
 }
@@ -197,54 +203,53 @@ func (r *columnReader) readRun(t *Table, columns []model.Metric, buffer *RunBuff
 	}
 	run := buffer.NewRun(RunHead{From: r.header.Block, Interval: int64(t.Interval), Start: t.Start}, r.slots, len(columns))
 	for i, m := range columns {
-		if err := r.decodeMetric(t.Name, m, r.slots); err != nil {
-			return Run{}, err
-		}
-		if len(r.strip.values) == 0 {
+		if len(r.stripOf(m, t.Name)) == 0 {
 			continue
 		}
-		run.Has |= 1 << i
-		if m == model.Measured {
-			addSlots(run.Column(i), r.strip.values, run.From, run.Interval)
-		} else {
-			copy(run.Column(i), r.strip.values)
+		if _, err := r.decodeMetric(run.Column(i), t.Name, m); err != nil {
+			return Run{}, err
 		}
+		if m == model.Measured {
+			addSlots(run.Column(i), run.From, run.Interval)
+		}
+		run.Has |= 1 << i
 	}
 	return run, nil
 }
 
-// addSlots sets each time to the sum of its offset and its slot.
-func addSlots(times, offsets []uint64, slot, interval int64) {
-	times = times[:len(offsets)]
-	for i, offset := range offsets {
-		times[i] = offset + uint64(slot)
+// addSlots turns offsets from consecutive slots into times.
+func addSlots(offsets []uint64, slot, interval int64) {
+	for i := range offsets {
+		offsets[i] += uint64(slot)
 		slot += interval
 	}
 }
 
-// decodeMetric sets r.strip to a metric of the current entity. Absent values are undefined, and times of measurement are
-// offsets from their slots.
-func (r *columnReader) decodeMetric(name string, m model.Metric, rows int) error {
-	valid := r.strip.decode(r.stripOf(m, name), rows)
-	if valid && m == model.Usage && len(r.strip.values) > 0 {
-		valid = r.addWorkingSet(name)
+// decodeMetric reads a metric that the current entity has into values, which has an element for each row. Absent values are
+// undefined, and times of measurement are offsets from their slots. present is nil if all rows have a value.
+func (r *columnReader) decodeMetric(values []uint64, name string, m model.Metric) (present bitmap, _ error) {
+	present, valid := r.strips.decode(values, r.stripOf(m, name))
+	if valid && m == model.Usage {
+		valid = r.addWorkingSet(values, name)
 	}
 	if !valid {
-		return corrupt("%v of %q in block %d", m, name, r.header.Block)
+		return nil, corrupt("%v of %q in block %d", m, name, r.header.Block)
 	}
-	return nil
+	return present, nil
 }
 
-// addWorkingSet turns r.strip from the stored form of the usage into its values. It reports whether the working set is valid.
-func (r *columnReader) addWorkingSet(name string) bool {
-	values := r.strip.values
-	if !r.workingSet.decode(r.stripOf(model.WorkingSet, name), len(values)) {
-		return false
+// addWorkingSet turns the stored form of the usage into its values. It reports whether the working set is valid.
+func (r *columnReader) addWorkingSet(usage []uint64, name string) bool {
+	strip := r.stripOf(model.WorkingSet, name)
+	if len(strip) == 0 {
+		return true
 	}
-	for i, v := range r.workingSet.values {
-		values[i] += v
+	r.workingSet = slices.Grow(r.workingSet[:0], len(usage))[:len(usage)]
+	_, valid := r.strips.decode(r.workingSet, strip)
+	for i, v := range r.workingSet {
+		usage[i] += v
 	}
-	return true
+	return valid
 }
 
 func (r *columnReader) stripOf(m model.Metric, name string) []byte {

@@ -189,8 +189,8 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 // readName reads a name of at most [model.MaxName] bytes. On failure, rest is
 // nil.
 func readName(b []byte) (name, rest []byte) {
-	l, n := binary.Uvarint(b)
-	if n <= 0 || l > model.MaxName || uint64(len(b)-n) < l {
+	l, n := uvarint(b, 0)
+	if n == 0 || l > model.MaxName || uint64(len(b)-n) < l {
 		return nil, nil
 	}
 	return b[n : n+int(l)], b[n+int(l):]

@@ -4,41 +4,56 @@ import "encoding/binary"
 
 // An input reads untrusted bytes. After a failure, it is empty and returns zero values.
 type input struct {
-	rest   []byte
+	// The unread bytes begin at all[at]. Reslicing instead would write a pointer, which is slow during garbage collection.
+	all    []byte
+	at     int
 	failed bool
 }
 
 func (in *input) fail() { *in = input{failed: true} }
 
+// more reports whether there are unread bytes.
+func (in *input) more() bool { return in.at < len(in.all) }
+
 func (in *input) uvarint() uint64 {
-	v, n := uvarint(in.rest, 0)
-	if n == 0 {
+	v, next := uvarint(in.all, in.at)
+	if next == 0 {
 		in.fail()
 		return 0
 	}
-	in.rest = in.rest[n:]
+	in.at = next
 	return v
 }
 
 func (in *input) bytes(n uint64) []byte {
-	if n > uint64(len(in.rest)) {
+	rest := in.all[in.at:]
+	if n > uint64(len(rest)) {
 		in.fail()
 		return nil
 	}
-	b := in.rest[:n]
-	in.rest = in.rest[n:]
-	return b
+	in.at += int(n)
+	return rest[:n]
 }
 
 func (in *input) byte() byte {
-	if b := in.bytes(1); len(b) > 0 {
-		return b[0]
+	if !in.more() {
+		in.fail()
+		return 0
 	}
-	return 0
+	in.at++
+	return in.all[in.at-1]
 }
 
 // string reads the output of appendString.
-func (in *input) string() []byte { return in.bytes(in.uvarint()) }
+func (in *input) string() []byte {
+	length, next := uvarint(in.all, in.at)
+	if next == 0 {
+		in.fail()
+		return nil
+	}
+	in.at = next
+	return in.bytes(length)
+}
 
 func (in *input) bitmap(bits int) bitmap { return in.bytes(uint64(bitmapBytes(bits))) }
 

@@ -24,9 +24,9 @@ type PackReader struct {
 // Open begins the chunks for which selects returns true. It returns the columns of the pack, or none if it has
 // selected no chunk.
 func (r *PackReader) Open(directory []byte, selects func(Names) bool) (columns ColumnSet, _ error) {
-	in := input{rest: directory}
+	in := input{all: directory}
 	has := ColumnSet(in.uvarint())
-	for r.n = 0; len(in.rest) > 0; r.n++ {
+	for r.n = 0; in.more(); r.n++ {
 		head := in.string()
 		names, err := NamesOf(head)
 		if err != nil || !IsByColumn(head) || r.n == PackSize {
@@ -46,13 +46,13 @@ func (r *PackReader) Open(directory []byte, selects func(Names) bool) (columns C
 
 // Add adds a column of the pack to the chunks. The IDs must ascend.
 func (r *PackReader) Add(id ColumnID, columns []byte) error {
-	in := input{rest: columns}
+	in := input{all: columns}
 	for i, c := range r.chunks[:r.n] {
 		if column := in.string(); len(c) > 0 && len(column) > 0 {
 			r.chunks[i] = appendString(append(c, byte(id)), column)
 		}
 	}
-	if in.failed || len(in.rest) > 0 {
+	if in.failed || in.more() {
 		return corrupt("column %d of a pack", id)
 	}
 	return nil

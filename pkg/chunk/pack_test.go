@@ -127,6 +127,15 @@ func FuzzColumns(f *testing.F) {
 			return
 		}
 		_, _ = new(chunk.Decoder).Tables(c, []model.Metric{model.Usage, model.Measured}, 0, math.MaxInt64)
+		_ = new(chunk.Decoder).Runs(&c, &chunk.RunRequest{
+			Columns: []model.Metric{model.Usage, model.Measured}, To: math.MaxInt64, Buffer: new(chunk.RunBuffer),
+			Visit: func(name string, runs []chunk.Run) error {
+				if slices.ContainsFunc(runs, func(r chunk.Run) bool { return r.Len == 0 || r.Has == 0 }) {
+					t.Errorf("%q has an empty run", name)
+				}
+				return nil
+			},
+		})
 		var converter chunk.Converter
 		want, err := converter.Rows(c)
 		if err != nil {

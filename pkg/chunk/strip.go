@@ -116,84 +116,88 @@ func appendDeltas(dst []byte, deltas []uint64, width int) []byte {
 // isPartial reports whether an encoded strip has values in only some rows.
 func isPartial(strip []byte) bool { return len(strip) > 0 && strip[0]&partialFlag != 0 }
 
-// A strip is a decoded one. Its memory is reused for the next.
-type strip struct {
-	// values has an element for each row, which is 0 if it is absent. It is empty if all are.
-	values []uint64
-	// present is nil if all rows have a value.
-	present bitmap
-	padded  []byte
+// A stripDecoder decodes strips, and reuses its memory.
+type stripDecoder struct {
+	distinct []uint64
+	padded   []byte
 }
 
-// decode reads the strip of an entity with some rows, and reports whether it is valid.
-func (s *strip) decode(b []byte, rows int) bool {
-	s.values = s.values[:0]
-	s.present = nil
-	if len(b) == 0 {
-		return true
-	}
-	in := input{rest: b}
+// decode reads a strip that is not empty into values, which has an element for each row. An absent value is 0. present is
+// nil if all rows have a value.
+func (s *stripDecoder) decode(values []uint64, strip []byte) (present bitmap, valid bool) {
+	in := input{all: strip}
 	head := in.byte()
-	n := rows
+	n := len(values)
 	if head&partialFlag != 0 {
-		s.present = in.bitmap(rows)
+		present = in.bitmap(len(values))
 		if in.failed {
-			return false
+			return nil, false
 		}
-		n = s.present.count(rows)
+		n = present.count(len(values))
 	}
 	if n == 0 {
-		return false
+		return nil, false
 	}
-	s.values = slices.Grow(s.values, rows)[:rows]
-	v := in.uvarint()
-	s.values[0] = v
-	later := s.values[1:n]
-	s.readDeltas(&in, later, head&sparseFlag != 0)
-	accumulate(later, v, head>>flagBits)
-	if s.present != nil {
-		s.present.spread(s.values)
-	}
-	return !in.failed
-}
-
-// accumulate replaces each delta by its value. v is the value before the first.
-func accumulate(deltas []uint64, v uint64, shift byte) {
-	factor := uint64(1) << shift
-	for i, d := range deltas {
-		v += unzigzag(d) * factor
-		deltas[i] = v
-	}
-}
-
-// readDeltas reads the rest of a strip.
-func (s *strip) readDeltas(in *input, deltas []uint64, sparse bool) {
-	switch {
-	case len(in.rest) == 0:
-		clear(deltas)
-	case !sparse:
-		s.unpack(in, deltas)
-	default:
-		changed := in.bitmap(len(deltas))
-		if !in.failed {
-			s.unpack(in, deltas[:changed.count(len(deltas))])
-			changed.spread(deltas)
+	values[0] = in.uvarint()
+	switch shift := head >> flagBits; {
+	case !in.more():
+		for i := range values[:n] {
+			values[i] = values[0]
 		}
+	case head&sparseFlag == 0:
+		s.readDeltas(&in, values[:n], shift)
+	default:
+		s.readSparseDeltas(&in, values[:n], shift)
 	}
+	if present != nil {
+		present.spread(values)
+	}
+	return present, !in.failed
+}
+
+// readDeltas sets the values after the first.
+func (s *stripDecoder) readDeltas(in *input, values []uint64, shift byte) {
+	v, later := values[0], values[1:]
+	s.unpack(in, later)
+	factor := uint64(1) << shift
+	for i, delta := range later {
+		v += unzigzag(delta) * factor
+		later[i] = v
+	}
+}
+
+// readSparseDeltas is like readDeltas for a strip that omits the deltas of 0.
+func (s *stripDecoder) readSparseDeltas(in *input, values []uint64, shift byte) {
+	later := values[1:]
+	changed := in.bitmap(len(later))
+	if in.failed {
+		return
+	}
+	n := 1 + changed.count(len(later))
+	if cap(s.distinct) < n {
+		s.distinct = make([]uint64, len(values))
+	}
+	distinct := s.distinct[:n]
+	distinct[0] = values[0]
+	s.readDeltas(in, distinct, shift)
+	changed.repeat(later, distinct)
 }
 
 // unpack reads the output of appendDeltas.
-func (s *strip) unpack(in *input, deltas []uint64) {
+func (s *stripDecoder) unpack(in *input, deltas []uint64) {
 	width := uint(in.byte())
 	packed := in.bitmap(len(deltas) * int(width))
 	if in.failed || width > maxWidth {
 		in.fail()
 		return
 	}
-	s.padded = append(s.padded[:0], packed...)
-	s.padded = binary.LittleEndian.AppendUint64(s.padded, 0)
+	const spareBytes = 8
+	if len(s.padded) < len(packed)+spareBytes {
+		s.padded = make([]byte, 2*len(packed)+spareBytes)
+	}
+	copy(s.padded, packed)
 	unpackBits(deltas, s.padded, width)
-	for len(in.rest) > 0 {
+	for in.more() {
 		i := in.uvarint()
 		if i >= uint64(len(deltas)) {
 			in.fail()

@@ -81,23 +81,15 @@ func (t *Table) add(slot int64, c *coder, columns []model.Metric) {
 	t.Lines = append(t.Lines, Line{slot, has})
 }
 
-// setColumn sets one of width columns, which is absent so far.
-func (t *Table) setColumn(column, width int, s *strip) {
-	lines := t.Lines[:len(s.values)]
-	values := t.Values
-	present := s.present
+// setColumn sets one of width columns, which is absent so far. present is nil if all lines have a value.
+func (t *Table) setColumn(column, width int, values []uint64, present bitmap) {
+	lines := t.Lines[:len(values)]
+	cells := t.Values
 	bit := uint32(1) << (column % 32)
-	if present == nil {
-		for i, v := range s.values {
+	for i, v := range values {
+		if present == nil || present.bit(i) != 0 {
 			lines[i].Has |= bit
-			values[i*width+column] = v
-		}
-		return
-	}
-	for i, v := range s.values {
-		if present.bit(i) != 0 {
-			lines[i].Has |= bit
-			values[i*width+column] = v
+			cells[i*width+column] = v
 		}
 	}
 }

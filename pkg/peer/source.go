@@ -56,7 +56,7 @@ func (s *source) run(ctx context.Context, out *wire.Writer, operation func(conte
 	return known, cmp.Or(context.Cause(ctx), failed)
 }
 
-// read yields the chunks that match q. It reports progress as they arrive, because a timer would also
+// read yields the chunks that match q. It reports progress before each one, because a timer would also
 // report it while the disk hangs.
 func (s *source) read(ctx context.Context, out *wire.Writer, q model.Query) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {

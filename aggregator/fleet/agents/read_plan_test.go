@@ -70,7 +70,7 @@ func TestJoinedReadPlan(t *testing.T) {
 			t.Errorf("request %q, want%s", got, want)
 		}
 	}
-	got := totals.Sorted()[0].Slots(new(columnar.Series))
+	got := totals.Sorted()[0].Slots()
 	if got.Len() != 60 || slices.ContainsFunc(got.Points(), func(p columnar.Point) bool { return got.Values(&p)[0] != 7 }) {
 		t.Errorf("%d slots, want 60 with the value 7", got.Len())
 	}

@@ -44,7 +44,7 @@ func TestSumOfReleasedAgent(t *testing.T) {
 	if _, err := c.Sum(t.Context(), node, q, nil, func(b []byte) error { _, err := totals.Add(b); return err }); err != nil {
 		t.Fatal(err)
 	}
-	got := totals.Sorted()[0].Slots(new(columnar.Series))
+	got := totals.Sorted()[0].Slots()
 	if got.Len() != day/15 || slices.ContainsFunc(got.Points(), func(p columnar.Point) bool { return got.Values(&p)[0] != 7 }) {
 		t.Errorf("%d slots, want %d with the value 7", got.Len(), day/15)
 	}

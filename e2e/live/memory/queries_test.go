@@ -75,7 +75,7 @@ func (a *agent) sums(ctx context.Context) (values, error) {
 	for _, total := range totals.Sorted() {
 		var bins columnar.Bins
 		bins.Reset("", q.Step, q.Agg, q.Metrics.List())
-		bins.AddSeries(total.Slots(new(columnar.Series)))
+		total.Downsample(&bins)
 		var means columnar.Series
 		bins.Points(&means)
 		got.add(total.Namespace, stepsOf(&means)...)

@@ -51,6 +51,15 @@ func (c *closedBlock) unpack() {
 	}
 }
 
+// buildIndex sets the index of the block, for its current format.
+func (c *closedBlock) buildIndex() {
+	var indexes indexer
+	for _, e := range c.entries {
+		indexes.add(c.info.Seq, e)
+	}
+	indexes.attach(&c.info)
+}
+
 // withInfo returns all keys and values that store the block.
 func (c *closedBlock) withInfo() []entry {
 	return append(slices.Clip(c.entries), entry{blockKey(c.info.Seq), c.info.encode()})

@@ -27,6 +27,7 @@ func (s *store) load() (contents, error) {
 	var l contents
 	var heads []recordHead // of the newest block that has records
 	chunks := map[uint64]int{}
+	var indexes indexer
 	it, err := s.db.NewIter(nil)
 	if err != nil {
 		return l, err
@@ -36,16 +37,20 @@ func (s *store) load() (contents, error) {
 		if err != nil {
 			break // it.Close returns the error
 		}
-		switch seq, _ := keySeq(it.Key()); it.Key()[0] {
+		switch seq, hasSeq := keySeq(it.Key()); it.Key()[0] {
 		case keyBlock:
 			info, err := decodeBlockInfo(v)
 			if err != nil {
 				return l, errors.Join(fmt.Errorf("list of blocks: %w", err), it.Close())
 			}
+			indexes.attach(&info) // The keys of all chunks come first.
 			l.blocks = append(l.blocks, info)
 			l.nextSeq = max(l.nextSeq, info.Seq+1)
 		case keyChunk:
 			chunks[seq]++
+			if hasSeq {
+				indexes.add(seq, entry{it.Key(), v})
+			}
 		case keyRecord:
 			h, err := parseRecord(slices.Clone(v))
 			if err != nil {

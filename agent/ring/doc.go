@@ -21,6 +21,9 @@
 // and no stored data is overwritten. Readers sort by time. Of two samples for one
 // slot, the one written later wins.
 //
+// The ring keeps a small index of each closed block in memory; see index.go. It
+// has the namespaces of each pack and the node's slots.
+//
 // # Extension chunks
 //
 // Volumes and the metrics added after the first release ([model.Extended]) are

@@ -17,7 +17,7 @@ import (
 //	\xff d <uint16 number of the pack>             its directory
 //	\xff v <uint16 number of the pack> <ColumnID>  a column
 //
-// The directories are adjacent, because each query of pods reads them all.
+// The directories are adjacent, because a query of all namespaces reads them all.
 const (
 	packLead                      = 0xff
 	directoryPrefix, columnPrefix = "\xffd", "\xffv"
@@ -115,6 +115,9 @@ func (all entryList) unpacked() (result entryList, failed error) {
 
 // A packScan reads the packs of blocks for one query, and reuses its memory.
 type packScan struct {
+	// index is the index of the block that run reads next. It may be nil.
+	index *blockIndex
+
 	filter      podFilter
 	directories []packDirectory
 	reader      chunk.PackReader
@@ -128,7 +131,7 @@ type packDirectory struct {
 // run calls visit with the chunk of each pod that a query selects, until it returns false. The chunk has only some columns,
 // and is valid during the call. If a pack is unreadable, run reads the others and then returns its error.
 func (s *packScan) run(from entryReader, q *model.Query, columns chunk.ColumnSet, visit func([]byte) bool) error {
-	failed := s.readDirectories(from)
+	failed := s.readDirectories(from, q)
 	selects := func(n chunk.Names) bool { return s.filter.selects(q, n) }
 	for _, d := range s.directories {
 		if err := s.readPack(from, d, selects, columns); err != nil {
@@ -144,16 +147,38 @@ func (s *packScan) run(from entryReader, q *model.Query, columns chunk.ColumnSet
 	return failed
 }
 
-func (s *packScan) readDirectories(from entryReader) error {
+// readDirectories sets s.directories to the packs that may have pods of a query.
+func (s *packScan) readDirectories(from entryReader, q *model.Query) error {
 	s.directories = s.directories[:0]
-	return from.scan(nameRange{prefix: []byte(directoryPrefix)}, func(e entry) bool {
-		n := len(s.directories)
-		s.directories = slices.Grow(s.directories, 1)[:n+1]
-		d := &s.directories[n]
-		d.number, _, _ = parsePackName(e.name())
-		d.value = append(d.value[:0], e.value...)
-		return true
-	})
+	namespaces, isRestricted := s.filter.namespaces(q)
+	if s.index == nil || !isRestricted {
+		return from.scan(nameRange{prefix: []byte(directoryPrefix)}, func(e entry) bool {
+			s.addDirectory(e)
+			return true
+		})
+	}
+	for _, p := range s.index.packs {
+		if !p.mayHave(namespaces) {
+			continue
+		}
+		err := from.scan(nameRange{prefix: directoryName(p.number)}, func(e entry) bool {
+			s.addDirectory(e)
+			return false // A further step may load another block of Pebble.
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addDirectory appends a copy of a directory to s.directories.
+func (s *packScan) addDirectory(e entry) {
+	n := len(s.directories)
+	s.directories = slices.Grow(s.directories, 1)[:n+1]
+	d := &s.directories[n]
+	d.number, _, _ = parsePackName(e.name())
+	d.value = append(d.value[:0], e.value...)
 }
 
 // readPack passes a pack to s.reader.

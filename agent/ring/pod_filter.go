@@ -1,6 +1,8 @@
 package ring
 
 import (
+	"slices"
+
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -14,6 +16,26 @@ type podFilter struct {
 	// isSelected is indexed by the namespace, a zero byte and the name. key is a buffer for such an index.
 	isSelected map[string]bool
 	key        []byte
+	// named caches the result of namespaces. It is nil before the first call.
+	named *namespaceList
+}
+
+// A namespaceList has the sorted namespaces that a query names. If isRestricted is false, the query may select any other.
+type namespaceList struct {
+	names        []string
+	isRestricted bool
+}
+
+// namespaces returns a sorted list that has the namespace of each selected pod. It returns false if the query has no such list.
+func (f *podFilter) namespaces(q *model.Query) (names []string, isRestricted bool) {
+	if f.named == nil {
+		f.named = &namespaceList{names: []string{q.Namespace}, isRestricted: true}
+		if q.Namespace == "" {
+			f.named.names, f.named.isRestricted = q.Where.Values(model.NamespaceLabel)
+			slices.Sort(f.named.names)
+		}
+	}
+	return f.named.names, f.named.isRestricted
 }
 
 // selects reports whether the query selects a pod.

@@ -49,11 +49,14 @@ func matches(q *model.Query, pod model.PodRef) bool {
 	return (q.Namespace == "" || q.Namespace == pod.Namespace) && (q.Pod == "" || q.Pod == pod.Name)
 }
 
+// nodePrefix begins the name of the node's chunk, whose namespace and pod are empty.
+const nodePrefix = "\x00\x00"
+
 // prefix returns the prefix of the names of the chunks that q selects.
 func prefix(q *model.Query) []byte {
 	switch {
 	case !q.Pods:
-		return []byte{0, 0}
+		return []byte(nodePrefix)
 	case q.Namespace == "":
 		return nil
 	case q.Pod == "":
@@ -65,7 +68,7 @@ func prefix(q *model.Query) []byte {
 // Chunks yields the encoded chunks that match the query. Blocks are ordered by time, and blocks that
 // overlap in the order of writing. Within a block, chunks are ordered by namespace, name and
 // UID. The bytes are valid until the next iteration. Metrics of [model.Extended] are included only
-// if the query names them. The chunks of pods may be by column, and then lack what the query does not select.
+// if the query names them. Chunks may be by column, and then lack what the query does not select.
 //
 // An error is yielded last, and means that the result is incomplete. An unreadable block lacks its
 // remaining chunks. If the store is unusable, only the blocks in memory are yielded. If ctx is

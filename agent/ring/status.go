@@ -35,6 +35,9 @@ type BlockInfo struct {
 	Lost int `json:"lost,omitempty"`
 	// Gaps lists the slots without samples.
 	Gaps []Gap `json:"gaps,omitempty"`
+
+	// index is not stored, and may be nil.
+	index *blockIndex
 }
 
 func (b *BlockInfo) isPacked() bool { return b.Entries > 0 }

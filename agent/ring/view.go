@@ -22,6 +22,7 @@ type piece struct {
 	id         BlockID
 	lost       int // see BlockInfo.Lost
 	packed     bool
+	index      *blockIndex // nil unless the block is in the store and intact
 	copied     *CopiedBlock
 	chunks     []entry // nil unless the block is in memory
 	extensions []entry // only if the query needs them
@@ -43,7 +44,12 @@ type view struct {
 func (v *view) entries(p piece) iter.Seq2[entry, error] {
 	return v.scan(p, p.chunks, func(from entryReader, packed bool, visit func(entry) bool) error {
 		if packed && v.query.Pods {
-			return v.scanPacks(from, visit)
+			return v.scanPacks(from, p, visit)
+		}
+		hasSlots := p.index != nil && p.index.slots != nil
+		if hasSlots && needsOnlySlots(&v.query) {
+			visit(entry{key: chunkKey(p.seq, model.PodRef{}), value: p.index.slots})
+			return nil
 		}
 		return v.scanChunks(from, visit)
 	})
@@ -67,7 +73,8 @@ func (v *view) scanChunks(from entryReader, visit func(entry) bool) error {
 	})
 }
 
-func (v *view) scanPacks(from entryReader, visit func(entry) bool) error {
+func (v *view) scanPacks(from entryReader, p piece, visit func(entry) bool) error {
+	v.packs.index = p.index
 	if !v.keysOnly {
 		return v.packs.run(from, &v.query, chunk.ColumnsOf(&v.query), func(b []byte) bool { return visit(entry{value: b}) })
 	}
@@ -236,7 +243,7 @@ func (r *Ring) selectPieces(v *view) error {
 	if r.store != nil {
 		for i := range r.stored {
 			if b := &r.stored[i]; b.overlaps(q.From, q.To) {
-				v.pieces = append(v.pieces, piece{start: b.Start, seq: b.Seq, id: b.id(), lost: b.Lost, packed: b.isPacked()})
+				v.pieces = append(v.pieces, piece{start: b.Start, seq: b.Seq, id: b.id(), lost: b.Lost, packed: b.isPacked(), index: b.index})
 			}
 		}
 		if len(v.pieces) > 0 {

@@ -133,6 +133,7 @@ func (r *Ring) flush() error {
 		if err := st.writeBlock(&closed); err != nil {
 			return r.failed(fmt.Errorf("write the block of %d: %w", b.start, err))
 		}
+		closed.buildIndex()
 		r.mu.Lock()
 		r.stored = append(r.stored, closed.info)
 		r.waiting = slices.DeleteFunc(r.waiting, func(w *block) bool { return w == b })

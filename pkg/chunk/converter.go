@@ -54,6 +54,21 @@ func (v *Converter) Pack(chunks []Chunk) (*Pack, error) {
 	return p, nil
 }
 
+// Column returns a chunk in the format [Columns], with the same rows but only one metric. The metric must not be
+// [model.Usage], which depends on another. Column fails if the chunk is corrupt or has too many rows.
+func (v *Converter) Column(c Chunk, m model.Metric) ([]byte, error) {
+	if err := v.transpose(c); err != nil {
+		return nil, err
+	}
+	b := v.head(c.Header)
+	for _, id := range []ColumnID{ColumnID(m), ColumnID(m) + ownColumns} {
+		if column := v.encodeColumn(id); column != nil {
+			b = appendString(append(b, byte(id)), column)
+		}
+	}
+	return b, nil
+}
+
 // transpose sets the entities to those of a chunk.
 func (v *Converter) transpose(c Chunk) error {
 	v.entities = v.entities[:0]

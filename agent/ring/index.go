@@ -17,6 +17,8 @@ type blockIndex struct {
 	// slots is the node's chunk with only the times of measurement. It is nil if the block has no chunk of the node.
 	slots []byte
 	packs []indexedPack
+	// hasNamesakes is set if the packs have several pods with the same namespace and name.
+	hasNamesakes bool
 }
 
 // An indexedPack has the lowest and the highest namespace of a pack.
@@ -43,6 +45,8 @@ type indexer struct {
 
 	converter chunk.Converter
 	reader    chunk.PackReader
+	// lastPod has the namespace and the name of the previous pod in the current block.
+	lastPod chunk.Names
 }
 
 // add adds an entry to the index of its block. It does not retain the entry. The entries of a block must be added in order.
@@ -54,6 +58,7 @@ func (x *indexer) add(seq uint64, e entry) {
 			x.indexes = map[uint64]*blockIndex{}
 		}
 		x.indexes[seq] = index
+		x.setLastPod(chunk.Names{})
 	}
 	if index == nil {
 		return
@@ -85,6 +90,10 @@ func (x *indexer) addDirectory(index *blockIndex, e entry) bool {
 	var namespaces [][]byte
 	_, err := x.reader.Open(e.value, func(n chunk.Names) bool {
 		namespaces = append(namespaces, n.Namespace)
+		if bytes.Equal(n.Namespace, x.lastPod.Namespace) && bytes.Equal(n.Name, x.lastPod.Name) {
+			index.hasNamesakes = true
+		}
+		x.setLastPod(n)
 		return false
 	})
 	number, _, isPack := parsePackName(e.name())
@@ -97,6 +106,12 @@ func (x *indexer) addDirectory(index *blockIndex, e entry) bool {
 		last:   unique.Make(string(slices.MaxFunc(namespaces, bytes.Compare))),
 	})
 	return true
+}
+
+// setLastPod copies the names of a pod.
+func (x *indexer) setLastPod(n chunk.Names) {
+	x.lastPod.Namespace = append(x.lastPod.Namespace[:0], n.Namespace...)
+	x.lastPod.Name = append(x.lastPod.Name[:0], n.Name...)
 }
 
 // attach sets the index of a block whose entries have all been added.

@@ -113,10 +113,30 @@ func (all entryList) unpacked() (result entryList, failed error) {
 	return result, cmp.Or(failed, err)
 }
 
+// columnsOf returns the columns that a query needs of each pack.
+func columnsOf(q *model.Query) chunk.ColumnSet {
+	columns := chunk.ColumnsOf(q)
+	containers, isListed := q.Where.Values(model.ContainerLabel)
+	if isListed && slices.Equal(containers, []string{""}) {
+		return columns & chunk.OwnColumns
+	}
+	return columns
+}
+
+// needsOnlySums reports whether a query adds up all containers of each pod, and uses only the values in packs.
+func needsOnlySums(q *model.Query) bool {
+	isSum := q.Sum || q.WillSum
+	hasAllContainers := !q.Where.Constrains(model.ContainerLabel)
+	hasExtensions := q.Metrics&model.Extended != 0
+	return isSum && hasAllContainers && !hasExtensions
+}
+
 // A packScan reads the packs of blocks for one query, and reuses its memory.
 type packScan struct {
 	// index is the index of the block that run reads next. It may be nil.
 	index *blockIndex
+	// onlySums is set if that block needs only the pods' own columns on which a sum depends.
+	onlySums bool
 
 	filter      podFilter
 	directories []packDirectory
@@ -187,9 +207,21 @@ func (s *packScan) readPack(from entryReader, d packDirectory, selects func(chun
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	for id := range (has & wanted).All() {
+	if err := s.readColumns(from, d.number, has&wanted&^chunk.OwnColumns); err != nil {
+		return err
+	}
+	own := has & wanted & chunk.OwnColumns
+	if s.onlySums && !s.reader.SumNeeds(own) {
+		return nil
+	}
+	return s.readColumns(from, d.number, own)
+}
+
+// readColumns adds some columns of a pack to s.reader.
+func (s *packScan) readColumns(from entryReader, pack uint16, columns chunk.ColumnSet) error {
+	for id := range columns.All() {
 		valid := false
-		err := from.scan(nameRange{prefix: columnName(d.number, id)}, func(e entry) bool {
+		err := from.scan(nameRange{prefix: columnName(pack, id)}, func(e entry) bool {
 			valid = s.reader.Add(id, e.value) == nil
 			return false
 		})
@@ -197,7 +229,7 @@ func (s *packScan) readPack(from entryReader, d packDirectory, selects func(chun
 			return err
 		}
 		if !valid {
-			return fmt.Errorf("%w: column %d of pack %d is lost or invalid", ErrDamaged, id, d.number)
+			return fmt.Errorf("%w: column %d of pack %d is lost or invalid", ErrDamaged, id, pack)
 		}
 	}
 	return nil

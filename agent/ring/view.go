@@ -23,6 +23,7 @@ type piece struct {
 	lost       int // see BlockInfo.Lost
 	packed     bool
 	index      *blockIndex // nil unless the block is in the store and intact
+	isShared   bool        // another piece of the view has the same start
 	copied     *CopiedBlock
 	chunks     []entry // nil unless the block is in memory
 	extensions []entry // only if the query needs them
@@ -31,7 +32,8 @@ type piece struct {
 // A view is a consistent snapshot of the ring for one query.
 type view struct {
 	query      model.Query
-	keysOnly   bool // the chunks' contents are not needed
+	keysOnly   bool            // the chunks' contents are not needed
+	columns    chunk.ColumnSet // that the query needs of packs
 	pieces     []piece
 	store      *store           // nil if no stored block is among the pieces
 	it         *pebble.Iterator // of the store
@@ -75,8 +77,9 @@ func (v *view) scanChunks(from entryReader, visit func(entry) bool) error {
 
 func (v *view) scanPacks(from entryReader, p piece, visit func(entry) bool) error {
 	v.packs.index = p.index
+	v.packs.onlySums = needsOnlySums(&v.query) && p.hasUniquePods()
 	if !v.keysOnly {
-		return v.packs.run(from, &v.query, chunk.ColumnsOf(&v.query), func(b []byte) bool { return visit(entry{value: b}) })
+		return v.packs.run(from, &v.query, v.columns, func(b []byte) bool { return visit(entry{value: b}) })
 	}
 	return v.packs.run(from, &v.query, 0, func(b []byte) bool {
 		c, _ := chunk.Parse(b) // Its header is valid.
@@ -156,7 +159,7 @@ func (v *view) close() {
 // openView returns a consistent view: the matching blocks and an iterator over the
 // stored ones. If keysOnly is set, chunks are not read. The caller must close the view.
 func (r Reader) openView(q model.Query, keysOnly bool) (*view, error) {
-	v := &view{query: q, keysOnly: keysOnly}
+	v := &view{query: q, keysOnly: keysOnly, columns: columnsOf(&q)}
 	if r.Ring != nil {
 		if err := r.Ring.selectPieces(v); err != nil {
 			return nil, err
@@ -173,6 +176,7 @@ func (r Reader) openView(q model.Query, keysOnly bool) (*view, error) {
 		v.incomplete = fmt.Errorf("a damaged store has lost %s of this time; see /debug/ring", obs.Count(lost, "chunk"))
 	}
 	sortPieces(v.pieces)
+	markShared(v.pieces)
 	return v, v.openStore()
 }
 
@@ -204,6 +208,24 @@ func sortPieces(pieces []piece) {
 			pieces[j], pieces[j-1] = pieces[j-1], pieces[j]
 		}
 	}
+}
+
+// markShared sets isShared in sorted pieces.
+func markShared(pieces []piece) {
+	for i := 1; i < len(pieces); i++ {
+		if pieces[i-1].start == pieces[i].start {
+			pieces[i-1].isShared = true
+			pieces[i].isShared = true
+		}
+	}
+}
+
+// hasUniquePods reports whether the piece is known to have the only chunk of each of its pods' names in these 15 minutes.
+func (p *piece) hasUniquePods() bool {
+	if p.index == nil {
+		return false
+	}
+	return !p.isShared && !p.index.hasNamesakes
 }
 
 // precedes reports whether p is older than o, whatever their sequence numbers. A ring's first block

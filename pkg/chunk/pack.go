@@ -19,6 +19,8 @@ type PackReader struct {
 	n int
 	// chunks is empty for those that are not selected.
 	chunks [PackSize][]byte
+	// entities is a buffer for one chunk.
+	entities []packedEntity
 }
 
 // Open begins the chunks for which selects returns true. It returns the columns of the pack, or none if it has

@@ -28,6 +28,10 @@ type Query struct {
 	// value, the pod's own counts instead. The sum precedes downsampling. Sum
 	// requires Pods, and excludes Container and NoOwn.
 	Sum bool
+	// WillSum is set if the caller applies Sum to the chunks itself. As with Sum,
+	// a store may then omit the pods' own values that no sum uses. It is not sent
+	// to other members.
+	WillSum bool
 	// From and To are the inclusive bounds of the slots, in Unix seconds.
 	From, To int64
 	// Metrics is the set of metrics to return. 0 means all except [Extended].

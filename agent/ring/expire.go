@@ -7,7 +7,7 @@ const (
 	// its share of a table's index.
 	chunkOverhead = 200
 	// entryOverhead is the same for an entry of a packed block, whose value has the names.
-	entryOverhead = 48
+	entryOverhead = 64
 	// overhead is the disk space of the store in addition to the blocks, in bytes: up to three
 	// logs, and four tables of records, which exist twice during a compaction. TestMaxDisk checks
 	// that it suffices.

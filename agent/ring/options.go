@@ -38,9 +38,12 @@ func options(s *store, l listener) *pebble.Options {
 	o.Local.ReadaheadConfig.Set(objstorageprovider.SysReadahead, objstorageprovider.NoReadahead)
 	for i := range o.TargetFileSizes {
 		o.TargetFileSizes[i] = 1 << 20
-		// Larger blocks have less overhead, but Pebble tries to flip each bit of a
-		// damaged block, which takes quadratic time.
-		o.Levels[i].BlockSize = 8 << 10
+		// A query reads whole blocks, and most directories and columns have 1 to 7 KiB. Smaller
+		// blocks take more disk space.
+		o.Levels[i].BlockSize = 4 << 10
+		// A block that is this full, in percent, ends before a value that does not fit. By default,
+		// Pebble would add that value, and a small column would cost as much as its large neighbor.
+		o.Levels[i].BlockSizeThreshold = 10
 	}
 	// Chunks are delta-encoded, and do not compress further.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })

@@ -25,7 +25,7 @@ const maxPasses = 8
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
-	if n.usesRollups(o) {
+	if n.usesRollups(o, ended) {
 		all, err := n.readRollups(ctx, o, ended)
 		if err == nil {
 			return newAggregation(o, yield).runOn(all)

@@ -8,13 +8,14 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 const (
 	// maxRollupBytes limits a [RollupCache]. That is two weeks of about 2000 series.
 	maxRollupBytes = 8 << 20
 	// spanBytes is the memory of a span without its series, and rollupBytes the memory of a series without its labels.
-	spanBytes, rollupBytes = 192, 96
+	spanBytes, rollupBytes = 208, 96
 	// maxOversized limits the operations that a cache remembers as having too many series, to about 200 KiB.
 	maxOversized = 1024
 	// rollupLifetime is how long an unused span is kept.
@@ -34,19 +35,24 @@ type RollupCache struct {
 	expired    time.Time // when labels was last rebuilt
 }
 
+// A selectorKey identifies the series of a selector. Scraped series may have the same labels as those of another source.
+type selectorKey struct {
+	node      string
+	source    labelled.Source
+	selection Selection
+}
+
 // A rollupKey identifies the series of a selector in one span.
 type rollupKey struct {
-	node      string
-	selection Selection
-	span      span
+	selector selectorKey
+	span     span
 }
 
 // A windowKey identifies the windows of a selector that end on one day.
 type windowKey struct {
-	node      string
-	selection Selection
-	window    time.Duration
-	day       int64
+	selector selectorKey
+	window   time.Duration
+	day      int64
 }
 
 // NewRollupCache returns an empty cache.

@@ -13,10 +13,19 @@ type Rollup struct {
 func RollupOf(points []Point) (d Rollup) {
 	var sum total
 	for _, p := range points {
-		if !p.IsStale() {
-			d.Append(&Rollup{first: p, last: p, count: 1, min: p.V, max: p.V})
-			sum.add(p.V)
+		if p.IsStale() {
+			continue
 		}
+		if d.count == 0 {
+			d = Rollup{first: p, min: p.V, max: p.V}
+		} else {
+			d.addChange(p.V)
+		}
+		d.last = p
+		d.count++
+		d.min = Min.Combine(d.min, p.V)
+		d.max = Max.Combine(d.max, p.V)
+		sum.add(p.V)
 	}
 	d.sum = sum.value()
 	return d
@@ -31,13 +40,7 @@ func (d *Rollup) Append(later *Rollup) {
 		*d = *later
 		return
 	}
-	if isChange(d.last.V, later.first.V) {
-		d.changes++
-	}
-	if later.first.V < d.last.V {
-		d.resets++
-		d.dropped += d.last.V
-	}
+	d.addChange(later.first.V)
 	d.last = later.last
 	d.count += later.count
 	d.changes += later.changes
@@ -46,6 +49,17 @@ func (d *Rollup) Append(later *Rollup) {
 	d.min = Min.Combine(d.min, later.min)
 	d.max = Max.Combine(d.max, later.max)
 	d.dropped += later.dropped
+}
+
+// addChange counts the change from the last value to the next.
+func (d *Rollup) addChange(next float64) {
+	if isChange(d.last.V, next) {
+		d.changes++
+	}
+	if next < d.last.V {
+		d.resets++
+		d.dropped += d.last.V
+	}
 }
 
 // SupportsRollups reports whether [Rollup.Value] supports the function.

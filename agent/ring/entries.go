@@ -67,19 +67,32 @@ func (all entryList) scan(r nameRange, visit func(entry) bool) error {
 // A storedBlock is the [entryReader] of a block in the store. It changes the bounds of its iterator. A read error marks the store as broken, so that the
 // writer checks it and sets it aside if necessary.
 type storedBlock struct {
-	store *store
-	it    *pebble.Iterator
-	seq   uint64
+	store  *store
+	it     *pebble.Iterator
+	bounds *keyBounds
+	seq    uint64
+}
+
+// keyBounds has the memory for the bounds of an iterator. The upper bound is exclusive.
+type keyBounds struct{ lower, upper []byte }
+
+// set sets the bounds to the keys of some entries in a block.
+func (b *keyBounds) set(seq uint64, r nameRange) {
+	b.lower = append(appendChunkPrefix(b.lower[:0], seq), r.first()...)
+	b.upper = append(appendChunkPrefix(b.upper[:0], seq), r.prefix...)
+	for b.upper[len(b.upper)-1] == 0xff { // The first byte of a key is lower.
+		b.upper = b.upper[:len(b.upper)-1]
+	}
+	b.upper[len(b.upper)-1]++
 }
 
 func (b storedBlock) scan(r nameRange, visit func(entry) bool) error {
-	prefix := append(chunkPrefix(b.seq), r.prefix...)
-	first := append(chunkPrefix(b.seq), r.first()...)
-	if !bytes.HasPrefix(first, prefix) {
+	if !bytes.HasPrefix(r.first(), r.prefix) {
 		return nil
 	}
 	// Before it seeks forward, Pebble tries up to four steps, and loads the blocks of those values. New bounds prevent that.
-	b.it.SetBounds(first, keyAfter(prefix))
+	b.bounds.set(b.seq, r)
+	b.it.SetBounds(b.bounds.lower, b.bounds.upper) // Pebble copies them.
 	for b.it.First(); b.it.Valid(); b.it.Next() {
 		if b.store.closing.Load() {
 			return cmp.Or(b.store.broken(), errClosed)
@@ -94,14 +107,4 @@ func (b storedBlock) scan(r nameRange, visit func(entry) bool) error {
 		b.store.fail(err)
 	}
 	return err
-}
-
-// keyAfter returns the first key after all that have a prefix. The prefix must have a byte below 0xff.
-func keyAfter(prefix []byte) []byte {
-	end := slices.Clone(prefix)
-	for end[len(end)-1] == 0xff {
-		end = end[:len(end)-1]
-	}
-	end[len(end)-1]++
-	return end
 }

@@ -128,7 +128,7 @@ func (r *Ring) Export(id BlockID) ([]byte, BlockID, error) {
 		return nil, id, err
 	}
 	defer v.close()
-	chunks, err := readAll(storedBlock{v.store, v.it, info.Seq})
+	chunks, err := readAll(v.storedBlock(info.Seq))
 	if err != nil {
 		return nil, id, fmt.Errorf("read the block of %d: %w", info.Start, err)
 	}

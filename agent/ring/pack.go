@@ -143,6 +143,12 @@ type packScan struct {
 	reader      chunk.PackReader
 }
 
+// reset prepares the scan for another query.
+func (s *packScan) reset() {
+	s.index = nil
+	s.filter = podFilter{}
+}
+
 type packDirectory struct {
 	number uint16
 	value  []byte

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -89,6 +90,8 @@ type Ring struct {
 	log     *slog.Logger
 	metrics *metrics
 	dir     directory // used by the writer
+	// idlePacks has the buffers of the last query, for the next. They hold about one pack.
+	idlePacks atomic.Pointer[packScan]
 
 	mu       sync.Mutex
 	store    *store // nil if the ring is in memory only

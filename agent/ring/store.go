@@ -38,8 +38,10 @@ func blockKey(seq uint64) []byte {
 }
 
 // chunkPrefix is the prefix of all chunks of a block.
-func chunkPrefix(seq uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{keyChunk}, seq)
+func chunkPrefix(seq uint64) []byte { return appendChunkPrefix(nil, seq) }
+
+func appendChunkPrefix(dst []byte, seq uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(dst, keyChunk), seq)
 }
 
 func chunkKey(seq uint64, pod model.PodRef) []byte {
@@ -170,7 +172,7 @@ func (s *store) eachBlock(blocks []BlockInfo, newest chunk.Format, visit func(*c
 	}
 	defer it.Close() // It only repeats the read error.
 	for _, info := range blocks {
-		entries, err := readAll(storedBlock{s, it, info.Seq})
+		entries, err := readAll(storedBlock{store: s, it: it, bounds: new(keyBounds), seq: info.Seq})
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -39,7 +40,10 @@ type view struct {
 	it         *pebble.Iterator // of the store
 	incomplete error            // the reason why stored data is missing from the pieces
 	table      tableReader
-	packs      packScan
+	bounds     keyBounds // of it
+	packs      *packScan
+	// idlePacks receives packs when the view is closed. It is nil without a ring.
+	idlePacks *atomic.Pointer[packScan]
 }
 
 // entries yields the chunks of the node or pods in a piece. They have keys only if keysOnly is set. An error is yielded last.
@@ -127,12 +131,16 @@ func (v *view) scan(p piece, inMemory entryList, read readFunc) iter.Seq2[entry,
 		case p.chunks != nil:
 			err = read(inMemory, false, visit)
 		default:
-			err = read(storedBlock{v.store, v.it, p.seq}, p.packed, visit)
+			err = read(v.storedBlock(p.seq), p.packed, visit)
 		}
 		if err != nil && more {
 			yield(entry{}, fmt.Errorf("read the %s of %d: %w", what, p.start, err))
 		}
 	}
+}
+
+func (v *view) storedBlock(seq uint64) storedBlock {
+	return storedBlock{store: v.store, it: v.it, bounds: &v.bounds, seq: seq}
 }
 
 func (v *view) readCopy(p piece, read readFunc, visit func(entry) bool) error {
@@ -150,6 +158,10 @@ func (v *view) readCopy(p piece, read readFunc, visit func(entry) bool) error {
 
 // close releases the view.
 func (v *view) close() {
+	if v.idlePacks != nil {
+		v.packs.reset()
+		v.idlePacks.Store(v.packs)
+	}
 	if v.store != nil {
 		_ = v.it.Close() // only repeats the read error
 		v.store.readers.Done()
@@ -164,6 +176,11 @@ func (r Reader) openView(q model.Query, keysOnly bool) (*view, error) {
 		if err := r.Ring.selectPieces(v); err != nil {
 			return nil, err
 		}
+		v.idlePacks = &r.Ring.idlePacks
+		v.packs = v.idlePacks.Swap(nil)
+	}
+	if v.packs == nil {
+		v.packs = new(packScan)
 	}
 	if r.Copy != nil {
 		v.addCopied(r.Copy(q.From, q.To))

@@ -109,11 +109,13 @@ func bytesRead(t *testing.T, disk vfs.FS, operations []eval.Operation, end int64
 	return fs.bytes.Load() - before
 }
 
-func TestDayReadsHalfTheBytes(t *testing.T) {
+func TestDayTakesHalfTheBytes(t *testing.T) {
 	const end = begin + 24*3600
 	disk := writeHistory(t, end)
 	// The first start moves the log into a table, and may compact tables while the bytes are counted.
 	bytesRead(t, disk, nil, end)
+
+	t.Run("allocations", func(t *testing.T) { checkAllocations(t, disk, end) })
 
 	ofFleet, ofNamespace := panels()
 	for _, c := range []struct {

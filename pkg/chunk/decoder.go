@@ -121,7 +121,7 @@ func (d *Decoder) Err() error { return d.err }
 // there is none. The result whole reports whether all rows are valid; err
 // concerns only the header.
 func (d *Decoder) Check(b []byte) (first int64, whole bool, err error) {
-	c, _, err := parse(b)
+	c, _, err := Peek(b)
 	if err != nil {
 		return 0, false, err
 	}

@@ -80,7 +80,7 @@ func Parse(b []byte) (Chunk, error) { return ParseLike(b, model.PodRef{}) }
 // chunk's names. That saves allocations when many chunks belong to the same
 // pod.
 func ParseLike(b []byte, like model.PodRef) (Chunk, error) {
-	c, n, err := parse(b)
+	c, n, err := Peek(b)
 	if err != nil {
 		return c, err
 	}
@@ -102,7 +102,7 @@ var errOther = corrupt("chunk of another pod")
 // ParseOf is like [Parse] for a chunk of the given pod, but does not allocate.
 // It ignores and omits the UID. It returns an error for a chunk of another pod.
 func ParseOf(b []byte, namespace, pod string) (Chunk, error) {
-	c, n, err := parse(b)
+	c, n, err := Peek(b)
 	if err == nil && (string(n.Namespace) != namespace || string(n.Name) != pod) {
 		err = errOther
 	}
@@ -117,14 +117,8 @@ type Names struct{ Namespace, Name, UID []byte }
 // NamesOf returns the names in a chunk's header without allocating. Errors wrap
 // [ErrCorrupt].
 func NamesOf(b []byte) (Names, error) {
-	_, n, err := parse(b)
+	_, n, err := Peek(b)
 	return n, err
-}
-
-// Peek is like [NamesOf], and also returns the rest of the header. Its Pod is empty.
-func Peek(b []byte) (Header, Names, error) {
-	c, n, err := parse(b)
-	return c.Header, n, err
 }
 
 // Compare orders as [model.PodRef.Compare] does.
@@ -135,7 +129,7 @@ func (n *Names) Compare(o *Names) int {
 // First returns the slot of a chunk's first row, in Unix seconds, without
 // allocating. If there is no row, or the chunk is by column, ok is false.
 func First(b []byte) (slot int64, ok bool) {
-	c, _, err := parse(b)
+	c, _, err := Peek(b)
 	if err != nil {
 		return 0, false
 	}
@@ -151,9 +145,9 @@ func (c *Chunk) first() (slot int64, ok bool) {
 	return c.slot(int64(step) - 1), true
 }
 
-// parse reads a chunk's header. It returns the names in n and leaves c.Pod
-// empty.
-func parse(b []byte) (c Chunk, n Names, err error) {
+// Peek is like [Parse], but does not allocate. It returns the names in n and
+// leaves c.Pod empty.
+func Peek(b []byte) (c Chunk, n Names, err error) {
 	if len(b) == 0 {
 		return c, n, corrupt("empty")
 	}
@@ -162,7 +156,7 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 		return c, n, corrupt("format version %d, this program reads %d and %d", b[0], Rows, Columns)
 	}
 	// This repeats model.ValidateResolution, which would double the cost of
-	// parse.
+	// Peek.
 	seconds, m := binary.Uvarint(b[1:])
 	if m <= 0 || seconds == 0 || seconds > model.BlockSeconds || model.BlockSeconds%uint32(seconds) != 0 {
 		return c, n, corrupt("resolution of %d s", seconds)

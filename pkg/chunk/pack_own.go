@@ -30,11 +30,11 @@ func (r *PackReader) SumNeeds(own ColumnSet) bool {
 
 // readEntities sets r.entities to the entities of a chunk without own columns, and reports whether they are valid.
 func (r *PackReader) readEntities(b []byte) (isValid bool) {
-	c, _, _ := parse(b) // Open has checked the header.
-	in := input{rest: c.body}
-	list := input{rest: in.string()}
+	c, _, _ := Peek(b) // Open has checked the header.
+	in := input{all: c.body}
+	list := input{all: in.string()}
 	r.entities = r.entities[:0]
-	for len(list.rest) > 0 {
+	for list.more() {
 		if len(r.entities) == maxEntities {
 			return false
 		}
@@ -44,9 +44,9 @@ func (r *PackReader) readEntities(b []byte) (isValid bool) {
 		e.slots = list.string()
 		r.entities = append(r.entities, e)
 	}
-	for len(in.rest) > 0 {
+	for in.more() {
 		id := in.byte()
-		column := input{rest: in.string()}
+		column := input{all: in.string()}
 		for i := range r.entities {
 			e := &r.entities[i]
 			if len(e.name) == 0 {

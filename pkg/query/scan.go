@@ -11,14 +11,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-const (
-	// pageBytes is the unit in which a scan allocates memory for chunks.
-	pageBytes = 32 << 10
-	// heldOverhead is the memory that it takes to list a chunk, in bytes.
-	heldOverhead = 48
-	// maxKnownPods limits the pods that a scan remembers after their chunks are decoded, and maxKeptChunks the room of each.
-	maxKnownPods, maxKeptChunks = 1024, 32
-)
+// maxKnownPods limits the pods that a scan remembers after their chunks are decoded.
+const maxKnownPods = 1024
 
 // Blocks reads the samples of one node or of its pods, one block at a time.
 type Blocks struct {
@@ -54,14 +48,14 @@ func (b Blocks) Read(chunks iter.Seq2[[]byte, error], visit func(*RunSeries)) (k
 	var block int64
 	for encoded, err := range chunks {
 		known = known || err == nil
-		header, names, invalid := s.request.peek(encoded)
+		c, names, invalid := s.request.peek(encoded)
 		if err != nil || invalid != nil {
 			failed = cmp.Or(failed, err, invalid)
 			continue
 		}
-		if header.Block != block {
+		if c.Block != block {
 			flush()
-			block = header.Block
+			block = c.Block
 		}
 		p := s.podOf(names)
 		if !p.selected {
@@ -70,7 +64,7 @@ func (b Blocks) Read(chunks iter.Seq2[[]byte, error], visit func(*RunSeries)) (k
 		if b.SeePod != nil && p.changeUID(names.UID) {
 			b.SeePod(model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.lastUID})
 		}
-		s.hold(p, encoded)
+		s.hold(p, &c)
 	}
 	flush()
 	return known, failed
@@ -82,12 +76,9 @@ type scan struct {
 	request Request
 	filter  func(namespace, pod string) bool // may be nil
 	// pods is keyed by namespace and name. held has those with chunks.
-	pods map[[2]string]*scannedPod
-	held []*scannedPod
-	// pages has the bytes of the chunks. The last used one is that with the index page.
-	pages [][]byte
-	page  int
-	bytes int
+	pods   map[[2]string]*scannedPod
+	held   []*scannedPod
+	chunks heldChunks
 
 	reader Reader
 }
@@ -96,7 +87,7 @@ type scan struct {
 type scannedPod struct {
 	model.PodRef // without a UID
 	selected     bool
-	chunks       [][]byte
+	chunks       chunkList
 	lastUID      string
 	hasUID       bool
 }
@@ -128,17 +119,10 @@ func (s *scan) selects(pod *model.PodRef) bool {
 // drop forgets the chunks.
 func (s *scan) drop() {
 	for _, p := range s.held {
-		p.chunks = p.chunks[:0]
-		if cap(p.chunks) > maxKeptChunks {
-			p.chunks = nil
-		}
+		p.chunks = chunkList{}
 	}
 	s.held = s.held[:0]
-	for i := range s.pages {
-		s.pages[i] = s.pages[i][:0]
-	}
-	s.page = 0
-	s.bytes = 0
+	s.chunks.reset()
 	if s.pods == nil || len(s.pods) > maxKnownPods {
 		s.pods = map[[2]string]*scannedPod{}
 	}
@@ -155,21 +139,12 @@ func (s *scan) podOf(n chunk.Names) *scannedPod {
 	return p
 }
 
-// hold copies a valid chunk of a pod.
-func (s *scan) hold(p *scannedPod, b []byte) {
-	for s.page < len(s.pages) && len(s.pages[s.page])+len(b) > cap(s.pages[s.page]) {
-		s.page++
-	}
-	if s.page == len(s.pages) {
-		s.pages = append(s.pages, make([]byte, 0, max(pageBytes, len(b))))
-	}
-	page := append(s.pages[s.page], b...)
-	s.pages[s.page] = page
-	if len(p.chunks) == 0 {
+// hold copies a chunk of a pod.
+func (s *scan) hold(p *scannedPod, c *chunk.Chunk) {
+	if p.chunks.len == 0 {
 		s.held = append(s.held, p)
 	}
-	p.chunks = append(p.chunks, page[len(page)-len(b):])
-	s.bytes += len(b) + heldOverhead
+	s.chunks.add(&p.chunks, c)
 }
 
 // yieldParts yields the chunks in the order of their pods, and reports whether yield has always returned true.
@@ -185,10 +160,9 @@ func (s *scan) yieldParts(node string, yield func(*Part, error) bool) bool {
 		return cmp.Compare(a.Name, b.Name)
 	})
 	for _, p := range s.held {
-		for _, b := range p.chunks {
-			var err error
-			part.Chunk, err = chunk.ParseOf(b, p.Namespace, p.Name)
-			if !yield(&part, err) {
+		for part.Chunk = range s.chunks.all(p.chunks) {
+			part.Chunk.Pod = p.PodRef
+			if !yield(&part, nil) {
 				return false
 			}
 		}
@@ -196,17 +170,17 @@ func (s *scan) yieldParts(node string, yield func(*Part, error) bool) bool {
 	return true
 }
 
-// peek returns the header of a chunk without allocating. It fails unless the chunk fits the request.
-func (q *Request) peek(b []byte) (chunk.Header, chunk.Names, error) {
-	h, n, err := chunk.Peek(b)
+// peek is like [chunk.Peek]. It fails unless the chunk fits the request.
+func (q *Request) peek(b []byte) (chunk.Chunk, chunk.Names, error) {
+	c, n, err := chunk.Peek(b)
 	ofNode := len(n.Namespace)+len(n.Name)+len(n.UID) == 0
 	switch {
 	case err != nil:
 	case q.Pods == ofNode:
 		err = errOtherKind
-	case h.Block > q.To || h.Block+model.BlockSeconds <= q.FirstStep():
+	case c.Block > q.To || c.Block+model.BlockSeconds <= q.FirstStep():
 		// The node's clock is wrong, or its agent misread the request.
-		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(h.Block, 0).UTC().Format(time.RFC3339))
+		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(c.Block, 0).UTC().Format(time.RFC3339))
 	}
-	return h, n, err
+	return c, n, err
 }

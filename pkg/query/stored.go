@@ -94,16 +94,16 @@ func (w *window) fill(q Request) error {
 	w.begin(q)
 	isSpan := q.Span != model.PodSpan{}
 	for b, err := range w.Chunks(q.Query) {
-		header, names, invalid := q.peek(b)
+		c, names, invalid := q.peek(b)
 		if err != nil || invalid != nil {
 			return cmp.Or(err, invalid)
 		}
 		w.any = true
-		w.longestInterval = max(w.longestInterval, header.Resolution)
+		w.longestInterval = max(w.longestInterval, c.Resolution)
 		if p := w.podOf(names); p.selected {
-			w.hold(p, b)
+			w.hold(p, &c)
 		}
-		if w.bytes > maxHeld && len(w.held) > 1 && !isSpan {
+		if w.chunks.bytes > maxHeld && len(w.held) > 1 && !isSpan {
 			w.measure()
 		}
 	}
@@ -120,9 +120,8 @@ func (w *window) measure() {
 	}
 	for _, p := range w.held {
 		e := w.extents[p.PodRef]
-		for _, b := range p.chunks {
-			header, _, _ := w.request.peek(b) // It is valid.
-			e = e.plus(extent{header.Block, header.Block, len(b) + heldOverhead})
+		for c := range w.chunks.all(p.chunks) {
+			e = e.plus(extent{c.Block, c.Block, c.BodySize() + heldOverhead})
 		}
 		w.extents[p.PodRef] = e
 	}

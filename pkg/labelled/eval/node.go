@@ -53,6 +53,8 @@ type Node struct {
 	matched bool
 	// amendment is that of the operation that is running, if it has [Operation.Checked].
 	amendment amendment
+
+	summaryBuffer summary.Buffer
 }
 
 // Run runs a valid request, and calls yield with each record and the index of its operation. The bytes

@@ -23,7 +23,7 @@ func (n *Node) readerFor(o *Operation) labelled.Reader {
 	case n.Summary == nil:
 		return nil
 	}
-	r := &summary.Reader{History: n.Summary, Node: n.Name, Resolution: n.Resolution, Ends: o.needsEnds()}
+	r := &summary.Reader{History: n.Summary, Node: n.Name, Resolution: n.Resolution, Ends: o.needsEnds(), Buffer: &n.summaryBuffer}
 	if o.DefaultLookback && o.Window == 0 { // With a window, only the points in it matter.
 		r.Lookback = o.Lookback
 	}

@@ -34,6 +34,16 @@ type Reader struct {
 	Ends bool
 	// Lookback is that of a [Range]. If it is set, a series may have points before the start of a selection.
 	Lookback time.Duration
+	// Buffer, if not nil, lets successive selections reuse their memory.
+	Buffer *Buffer
+}
+
+// A Buffer has the memory of a [Reader]. The zero value is ready to use. It is not safe for concurrent use.
+type Buffer struct {
+	builder   labels.ScratchBuilder
+	points    []aggregate.Point
+	intervals aggregate.Intervals
+	inUse     bool
 }
 
 // Collections implements [labelled.Reader]. It returns none, because each response of an agent reports the
@@ -79,20 +89,24 @@ func (r *Reader) read(f *Family, s Selection, start, end int64, use func(labelle
 	q := query.Request{Query: s.Query, Ends: s.Pods && (r.Ends || IsRare(f.Metric))}
 	needed := Range{Metric: f.Metric, Start: start, End: end, Lookback: r.Lookback}
 	return needed.Read(oneNode{r.History}, q, r.Resolution, func(entities *query.Reader, start int64) error {
-		var b labels.ScratchBuilder
-		var points []aggregate.Point
-		var intervals aggregate.Intervals
+		b := r.Buffer
+		if b == nil || b.inUse { // use may select other series.
+			b = new(Buffer)
+		}
+		b.inUse = true
+		defer func() { b.inUse = false }()
 		for entity := range entities.Runs() {
 			if entity.Kind&s.Of == 0 {
 				continue
 			}
-			points = Points(points[:0], entity, f.Metric)
-			selected := aggregate.Between(points, start, end)
+			b.points = Points(b.points[:0], entity, f.Metric)
+			selected := aggregate.Between(b.points, start, end)
 			if len(selected) == 0 {
 				continue
 			}
-			intervals = Intervals(intervals[:0], entity)
-			if err := use(labelled.Series{Labels: f.Labels(&b, &entity.Entity), Intervals: intervals, Points: selected}); err != nil {
+			b.intervals = Intervals(b.intervals[:0], entity)
+			series := labelled.Series{Labels: f.Labels(&b.builder, &entity.Entity), Intervals: b.intervals, Points: selected}
+			if err := use(series); err != nil {
 				return err
 			}
 		}

@@ -21,19 +21,20 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 		return
 	}
 	isCounter := f == "rate" || f == "increase"
-	w := &window{rising: isCounter && isRising(points), argument: argument}
-	if !w.rising && hasMarker(points) { // A marker is NaN, and so never rises.
+	rising := isCounter && isRising(points)
+	if !rising && hasMarker(points) { // A marker is NaN, and so never rises.
 		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
-		w.rising = isCounter && isRising(points)
+		rising = isCounter && isRising(points)
 	}
 	per := 0.0 // the period to which a counter's growth is scaled, in milliseconds
 	switch {
-	case w.rising && f == "rate":
+	case rising && f == "rate":
 		per = 1000
-	case w.rising && f == "increase":
+	case rising && f == "increase":
 		per = float64(length)
 	}
 	value := functions[f]
+	var w *window // Most rates need none.
 	var begins, ends cursor
 	for i := range values {
 		end := start + int64(i)*step
@@ -51,7 +52,11 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 				continue
 			}
 		}
-		w.points, w.from, w.to = points[from:to], end-length, end
+		if w == nil {
+			w = &window{rising: rising, argument: argument}
+		}
+		w.points = points[from:to]
+		w.from, w.to = end-length, end
 		if v, ok := value(w); ok {
 			values[i] = v
 		}

@@ -115,6 +115,7 @@ func (n *node) readOwn(s *state.Source) error {
 func (n *node) readPods(s *state.Source, q model.Query, wants func(pod key) bool) error {
 	stored := q
 	stored.Sum = false // a source that is another agent would add up the containers itself
+	stored.WillSum = q.Sum
 	blocks := query.Blocks{Query: q, Columns: columns()}
 	if wants != nil {
 		blocks.Selects = func(namespace, pod string) bool { return wants(key{namespace: namespace, name: pod}) }

@@ -33,13 +33,7 @@ func (a *Aggregator) newRecorder(cfg *Config) *changelog.Recorder {
 }
 
 func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, keeper *placement.Keeper, id *identity.Source, peers aggregatorClient) changes {
-	retention := a.fleet.Retention
-	knownRetention := func() time.Duration {
-		if !inv.View().Ready {
-			return 0
-		}
-		return retention()
-	}
+	retention := func() time.Duration { return knownRetention(inv.View()) }
 	sender := changelog.NewSender(changelog.SenderConfig{
 		Recorder: recorder, Agents: a.agents, Members: a.members.gossip.agents, Retention: retention,
 	}, changelog.NewMetrics(recorder, a.registry), a.log)
@@ -49,7 +43,7 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 		Files: inv.ClusterFiles, Reported: inv.Changed, Holders: keeper.ClusterHolders,
 	}, a.log)
 	keeper.AwaitRestore(archive.Restoring)
-	expire := func(ctx context.Context) { recorder.Run(ctx, knownRetention) }
+	expire := func(ctx context.Context) { recorder.Run(ctx, retention) }
 	deliver := func(ctx context.Context) {
 		handover.Run(ctx) // first, because each log that it extends must be sent whole
 		archiving, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -65,6 +59,16 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 		archived.Wait()
 	}
 	return changes{handover, archive, changelog.Page(recorder, sender, handover, archive), []func(context.Context){expire, deliver}}
+}
+
+// knownRetention returns the agents' retention, or 0 while it is unknown. A view becomes ready even if no agent has
+// reported. Its retention is then the default, which may be shorter than the history that the aggregator has taken over.
+func knownRetention(view *inventory.View) time.Duration {
+	isAssumed := view.Awaiting && view.Register.LongestReported() == 0
+	if !view.Ready || isAssumed {
+		return 0
+	}
+	return time.Duration(view.Register.Retention()) * time.Second
 }
 
 // otherAggregators returns an error until the roster has settled, and for up to settleTime while it

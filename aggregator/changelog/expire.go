@@ -19,7 +19,7 @@ const (
 	// offAge is how long history is kept if recording is off. It covers a range of five minutes
 	// and PromQL's lookback.
 	offAge = 10 * time.Minute
-	// unknownAge is how long history is kept while the retention is unknown. A new aggregator would otherwise
+	// unknownAge is how much history is kept and delivered while the retention is unknown. A new aggregator would otherwise
 	// drop what it has just received from another.
 	unknownAge = 31 * DefaultRetention
 	// sweepInterval is the time between two searches for expired history.

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -52,7 +53,7 @@ type SenderConfig struct {
 	// Members returns the live agents, and a channel that is closed when they change. While the
 	// channel is nil, it is called again for each round.
 	Members func() ([]roster.Member, <-chan struct{})
-	// Retention returns the agents' retention.
+	// Retention returns the agents' retention, or 0 while that is unknown.
 	Retention func() time.Duration
 }
 
@@ -243,7 +244,8 @@ func (s *Sender) sendAll(ctx context.Context, recipients []*recipient) {
 func (s *Sender) send(ctx context.Context, node string, stopping bool) error {
 	u, number := s.cfg.Recorder.nextUpdate(node)
 	if !u.Partial { // A quiet node may have been watched for months.
-		u.Watched = u.Watched.Within(period.Period{From: time.Now().Add(-s.cfg.Retention()).Unix(), To: math.MaxInt64})
+		age := cmp.Or(s.cfg.Retention(), unknownAge)
+		u.Watched = u.Watched.Within(period.Period{From: time.Now().Add(-age).Unix(), To: math.MaxInt64})
 	}
 	if len(u.Watched) == 0 {
 		return nil

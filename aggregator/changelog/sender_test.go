@@ -102,6 +102,19 @@ func (f *fleet) serve(t *testing.T, r *Recorder) (s *Sender, stop func()) {
 	return s, stop
 }
 
+// An agent confirms the first update, so history that it omits is never sent.
+func TestFirstUpdateIsWholeWhileRetentionIsUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := watching(Config{}, pod("p", "a", "Running", 1))
+		time.Sleep(2 * DefaultRetention)
+		f := newFleet("a")
+		f.retention = func() time.Duration { return 0 }
+		f.serve(t, r)
+		time.Sleep(2 * roundInterval)
+		expect(t, "stored", f.log("a"), "[0,172802) p: Running@0")
+	})
+}
+
 func TestDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, r := newFleet("a"), watching(Config{}, pod("p", "a", "Pending", 1), pod("q", "a", "Running", 2))

@@ -76,6 +76,8 @@ type statesRun struct {
 	starting error
 	// elapsed is the part of the query's period up to the current second.
 	elapsed period.Period
+	// recordedSince is the time from which aggregators should have recorded all logs, or the end of time if that is unknown.
+	recordedSince int64
 	// explained is the time that the coverage reports for a whole kind, and so for no single node.
 	explained period.Set
 	covered   coverage.Coverage
@@ -92,6 +94,7 @@ func (r *statesRun) begin(ctx context.Context, timeout time.Duration) (_ time.Du
 		r.known, r.starting = r.fleet.expectedOnly(), err
 	}
 	r.known.kinds = []copies.Kind{copies.States}
+	r.recordedSince = r.firstRecorded()
 	return timeout, r.readKinds()
 }
 

@@ -138,15 +138,25 @@ func (r *statesRun) start(node string) int64 {
 	return 0
 }
 
+// firstRecorded returns the value of [statesRun.recordedSince].
+func (r *statesRun) firstRecorded() int64 {
+	if !r.known.inventory.Ready {
+		return register.Forever
+	}
+	since := r.known.inventory.Register.Since()
+	// Without a store, the register begins anew with each aggregator, but the watched time is handed over.
+	if watchedSince := r.nodesWatchedSince(); watchedSince != 0 {
+		since = min(since, watchedSince)
+	}
+	return since + watchDelay
+}
+
 // reportable returns the elapsed time that a log should cover and does not. That excludes the time
 // that has expired, and the time before any aggregator ran.
 func (r *statesRun) reportable(watched period.Set) period.Set {
 	retention := r.known.inventory.Register.Retention()
-	since := register.Forever
-	if r.known.inventory.Ready {
-		since = r.known.inventory.Register.Since() + watchDelay
-	}
-	if len(watched) > 0 { // Without a store, the register begins anew with each aggregator.
+	since := r.recordedSince
+	if len(watched) > 0 {
 		since = min(since, watched[0].From)
 	}
 	return period.Of(r.elapsed).Within(period.Period{From: max(since, time.Now().Unix()-retention+watchDelay), To: register.Forever}).Subtract(watched)

@@ -212,6 +212,27 @@ func TestStatesReportDroppedChangesAfterTheLastSample(t *testing.T) {
 	})
 }
 
+// The register is as young as the aggregator, which has taken over an hour of history and has had to drop some.
+func TestStatesReportDroppedChangesBeforeTheRegister(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now().Unix()
+		f, _ := watchedFleet(t, nodes{"a"})
+		f.Recorder = changelog.New(changelog.Config{Budget: 1})
+		pod := podChange("shop", "cart", "windows")
+		f.Recorder.ReplaceAt(state.KindNode, now-3600, nil)
+		f.Recorder.ReplaceAt(state.KindPod, now-3600, []changelog.Change{pod})
+		f.Recorder.Record(changelog.Change{Ref: pod.Ref, Version: state.Version{At: now - 600}})
+
+		_, covered, err := namesIn(t.Context(), f.Scoped(anonymous), state.Filter{Period: lastSeconds(1800), Kinds: []state.Kind{state.KindPod}})
+		if err != nil || len(covered.Unwatched) != 1 {
+			t.Fatalf("coverage %+v, error %v", covered, err)
+		}
+		if got := covered.Unwatched[0]; got.Node != "windows" || got.From != now-1799 || got.To != now-599 {
+			t.Errorf("got %+v, want the node's time up to %d", got, now-599)
+		}
+	})
+}
+
 // BenchmarkStatesOfThePresent selects one of 500 namespaces on 5000 nodes with 30 pods each.
 func BenchmarkStatesOfThePresent(b *testing.B) {
 	var names nodes

@@ -2,6 +2,7 @@ package series
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -9,8 +10,10 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
@@ -90,4 +93,51 @@ func TestBlockIsWrittenAboutOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Ten times the series need ten times the passes, so the passes must not read each other's series.
+func TestPassesReadEachSeriesAboutOnce(t *testing.T) {
+	const series, blocks, passBytes = 10_000, 8, 1 << 20
+	simulate(t, func(t *testing.T, n *node) {
+		samples := make([]labelled.Sample, series)
+		for i := range samples {
+			samples[i] = labelledtest.Sample("m", 0, "pod", fmt.Sprint(i))
+		}
+		rnd := rand.New(rand.NewPCG(1, 2))
+		const interval = 3 * time.Minute
+		for at := int64(start); at < start+blocks*model.BlockSeconds; at += int64(interval.Seconds()) {
+			for i := range samples {
+				samples[i].T = at * 1000
+				samples[i].V = rnd.Float64()
+			}
+			n.Append(labelledtest.Batch(labelled.Cadvisor, at, interval, samples...))
+			synctest.Wait()
+		}
+		n.collect(15*blocks, 15*blocks+1) // An empty batch closes the block.
+
+		var read, yielded, passes int
+		r := &reader{store: n.Store, node: "a", maxGathered: passBytes}
+		for p := r.newPass(0, math.MaxInt64, block.Filter{}); ; p = p.next() {
+			passes++
+			p.filter.Skip = func(labelled.Source, []labels.Label) bool {
+				read++
+				return false
+			}
+			must(t, p.run(t.Context(), func(labelled.Series) bool {
+				yielded++
+				return true
+			}))
+			if p.bytes > passBytes {
+				t.Errorf("pass %d holds %d bytes", passes, p.bytes)
+			}
+			if p.filter.Until == nil {
+				break
+			}
+		}
+		ratio := float64(read) / (series * blocks)
+		t.Logf("%d passes have read each chunk %.2f times", passes, ratio)
+		if yielded != series || passes < 5 || ratio > 1.3 {
+			t.Errorf("got %d series; want %d from at least 5 passes that read each chunk at most 1.3 times", yielded, series)
+		}
+	})
 }

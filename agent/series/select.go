@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"math"
 	"slices"
 
@@ -23,8 +22,11 @@ const (
 	// more takes several passes, each of which reads its own sections of the blocks. Each pass also reads
 	// the index of every block, which dominates once a pass has fewer series than a section.
 	maxGathered = 4 << 20
+	// plannedPercent is the part of maxGathered that a later pass aims at. The rest allows for larger series, because a
+	// pass that exceeds the limit drops half of its work.
+	plannedPercent = 80
 	// seriesOverhead and chunkOverhead estimate the memory besides labels and points, in bytes.
-	seriesOverhead, chunkOverhead = 160, 20
+	seriesOverhead, chunkOverhead = 180, 20
 	// maxPoints limits one series of a query. It is half a year of slots, and takes 16 MiB.
 	maxPoints = 1 << 20
 )
@@ -54,23 +56,35 @@ type pass struct {
 	records
 	start, end int64
 	// filter has the keys of the pass. Its upper limit falls whenever the pass is too large.
-	filter    block.Scanner
-	series    map[labels.Labels]*gathered
-	bytes     int
-	maxSeries int
-	decoder   block.PointDecoder
+	filter block.Scanner
+	series map[labels.Labels]*gathered
+	// list has the same series. Blocks add them in sorted runs, which makes it cheap to sort.
+	list  []*gathered
+	bytes int
+	// maxInitial is the number of series to take from the first block that has any. hasInitial is set after that block.
+	maxInitial int
+	hasInitial bool
+	decoder    block.PointDecoder
 }
 
 func (r *reader) newPass(start, end int64, f block.Filter) *pass {
-	return &pass{reader: r, start: start, end: end, filter: block.Scanner{Filter: f}, series: map[labels.Labels]*gathered{}, maxSeries: math.MaxInt}
+	return &pass{reader: r, start: start, end: end, filter: block.Scanner{Filter: f}, series: map[labels.Labels]*gathered{}, maxInitial: math.MaxInt}
 }
 
-// next returns the pass for the series after those of p. It limits their number, because it would otherwise
-// gather all of them from its first blocks, only to drop most again. Half of the limit is more than p had, so
-// passes grow when series become shorter.
+// next returns the pass for the series after those of p. It takes as many series from its first block as will fit in
+// the end, if they are like the series of p. It would otherwise gather far more, only to drop them again.
 func (p *pass) next() *pass {
 	next := p.newPass(p.start, p.end, block.Filter{Matchers: p.filter.Matchers, From: *p.filter.Until})
-	next.maxSeries = 3 * len(p.series)
+	var initial int64
+	for _, g := range p.list {
+		if g.isInitial {
+			initial++
+		}
+	}
+	if initial > 0 {
+		plannedBytes := int64(p.maxGathered) * plannedPercent / 100
+		next.maxInitial = max(1, int(initial*plannedBytes/int64(p.bytes)))
+	}
 	return next
 }
 
@@ -100,6 +114,8 @@ type gathered struct {
 	chunks []chunk // newest first
 	// encoded has the points of all chunks.
 	encoded []byte
+	// isInitial is set if the series is in the first block that has any of the pass.
+	isInitial bool
 }
 
 // bytes estimates the memory of the series.
@@ -171,6 +187,7 @@ func (p *pass) gatherBlock(ctx context.Context, at location, needed bool, needPr
 		if err := c.Select(&p.filter, func(s block.Series) { p.keep(s, added) }); err != nil {
 			return err
 		}
+		p.endBlock()
 		if p.bytes > maxPoints*16 { // Only a single series can exceed maxGathered.
 			return errTooLong
 		}
@@ -186,8 +203,9 @@ func (p *pass) keep(s block.Series, records []*record) {
 	}
 	g := p.series[s.Labels]
 	if g == nil {
-		g = &gathered{Key: s.Key}
+		g = &gathered{Key: s.Key, isInitial: !p.hasInitial}
 		p.series[s.Labels] = g
+		p.list = append(p.list, g)
 		p.bytes += g.bytes()
 	} else if g.chunks[len(g.chunks)-1].of.id == records[i].id {
 		return // The block repeats the series.
@@ -197,23 +215,40 @@ func (p *pass) keep(s block.Series, records []*record) {
 	g.encoded = append(g.encoded, s.Chunk...)
 	g.chunks = append(g.chunks, chunk{int32(from), int32(len(g.encoded)), records[i]})
 	p.bytes += g.bytes() - before
-	if len(p.series) > 1 && (p.bytes > p.maxGathered || len(p.series) > p.maxSeries) {
-		p.halve()
+	switch count := len(p.list); {
+	case count > 1 && p.bytes > p.maxGathered:
+		p.truncate(count / 2)
+	case !p.hasInitial && count-count/8 > p.maxInitial: // Without the margin, each series of an unsorted block might cause a sort.
+		p.truncate(p.maxInitial)
 	}
 }
 
-// halve leaves the second half of the series to the next pass.
-func (p *pass) halve() {
-	rest := p.sorted()[len(p.series)/2:]
+// endBlock applies maxInitial after the first block that has series.
+func (p *pass) endBlock() {
+	if p.hasInitial || len(p.list) == 0 {
+		return
+	}
+	p.hasInitial = true
+	if p.filter.Until != nil && len(p.list) > p.maxInitial { // The last few series are not worth another pass.
+		p.truncate(p.maxInitial)
+	}
+}
+
+// truncate keeps the first count series, and leaves the others to the next pass. count must be less than their number.
+func (p *pass) truncate(count int) {
+	rest := p.sorted()[count:]
 	p.filter.Until = new(rest[0].Key)
 	for _, g := range rest {
 		delete(p.series, g.Labels)
 		p.bytes -= g.bytes()
 	}
+	clear(rest)
+	p.list = p.list[:count]
 }
 
 func (p *pass) sorted() []*gathered {
-	return slices.SortedFunc(maps.Values(p.series), func(a, b *gathered) int { return a.Compare(b.Key) })
+	slices.SortStableFunc(p.list, func(a, b *gathered) int { return a.Compare(b.Key) })
+	return p.list
 }
 
 // points decodes and merges the chunks of a series into an empty slice, and returns the points of the period.

@@ -15,9 +15,6 @@ var (
 	errSection = invalid("a section is malformed")
 )
 
-// maxKnownBytes limits the keys that a [Scanner] remembers. Each counts as keyOverhead more than its labels.
-const maxKnownBytes, keyOverhead = 1 << 20, 100
-
 // A Scanner applies a filter to one block after another. It keeps its buffers, and what it has derived from their symbols.
 // Its matchers must not change.
 type Scanner struct {
@@ -25,11 +22,9 @@ type Scanner struct {
 
 	index, sections partReader
 	symbols         symbolTable
-	// matchers and known are valid for symbols. known has the keys of selected series by their encoded labels.
-	matchers   []symbolMatcher
-	known      map[string]Key
-	knownBytes uint64
-	run        run
+	matchers        []symbolMatcher // valid for symbols
+	keys            keyCache
+	run             run
 
 	// These are buffers for one series.
 	series  symbolLabels
@@ -55,8 +50,7 @@ func (b *Block) Select(s *Scanner, yield func(Series)) error {
 	d := decoder{rest: index}
 	if changed := s.symbols.read(&d); changed {
 		s.matchers = symbolMatchers(s.Matchers, &s.symbols)
-		s.known = map[string]Key{}
-		s.knownBytes = 0
+		s.keys.changeSymbols(&s.symbols)
 	}
 	if d.failed {
 		return errIndex
@@ -164,7 +158,7 @@ func (s *Scanner) selectSection(section extent, yield func(Series)) error {
 	}
 	d := decoder{rest: contents}
 	for count := 0; count == 0 || len(d.rest) > 0; count++ {
-		encoded := s.readLabels(&d)
+		s.readLabels(&d)
 		chunk := d.bytes()
 		if d.failed || count == maxSeries {
 			return errSection
@@ -175,7 +169,7 @@ func (s *Scanner) selectSection(section extent, yield func(Series)) error {
 		if s.Skip != nil && s.resolve() && s.Skip(s.run.source, s.list) {
 			continue
 		}
-		key, err := s.rememberedKey(encoded)
+		key, err := s.cachedKey()
 		if err != nil {
 			return err
 		}
@@ -186,12 +180,10 @@ func (s *Scanner) selectSection(section extent, yield func(Series)) error {
 	return nil
 }
 
-// readLabels sets s.series, and returns its encoded form.
-func (s *Scanner) readLabels(d *decoder) []byte {
-	before := d.rest
+// readLabels sets s.series.
+func (s *Scanner) readLabels(d *decoder) {
 	count := d.number(MaxLabelBytes)
 	s.series = d.numbers(s.series[:0], 2*count, s.symbols.len()-1)
-	return before[:len(before)-len(d.rest)]
 }
 
 // matchesSeries reports whether s.series satisfies the matchers.
@@ -222,15 +214,18 @@ func (s *Scanner) key() (Key, error) {
 	return Key{s.run.metric, s.builder.Labels()}, nil
 }
 
-// rememberedKey is like key, given the encoded form of s.series.
-func (s *Scanner) rememberedKey(encoded []byte) (Key, error) {
-	if key, ok := s.known[string(encoded)]; ok && key.Metric == s.run.metric {
+// cachedKey is like key, but builds the labels of a series only once for all blocks.
+func (s *Scanner) cachedKey() (Key, error) {
+	id, ok := s.keys.identify(s.series, &s.symbols)
+	if !ok {
+		return s.key()
+	}
+	if key, found := s.keys.get(id); found && key.Metric == s.run.metric {
 		return key, nil
 	}
 	key, err := s.key()
-	if err == nil && s.knownBytes < maxKnownBytes {
-		s.knownBytes += key.Labels.ByteSize() + keyOverhead
-		s.known[string(encoded)] = key
+	if err == nil {
+		s.keys.add(id, key)
 	}
 	return key, err
 }

@@ -98,6 +98,41 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 	}
 }
 
+// Each request takes 100 ms.
+func TestOnlyOverlappingQueriesWaitLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 70
+		f, a := seriesFleet(t, numberedNodes(size)...)
+		f.Via = always(fussyAgents{a})
+		p := &panel{limit: 1, want: "210 from 70 nodes"}
+		wantShortWaits := func() {
+			t.Helper()
+			for range 2 {
+				began := time.Now()
+				p.run(t, f)
+				if got := time.Since(began) - 100*time.Millisecond; got != size*coalescingPerNode {
+					t.Errorf("a single query has waited for %v", got)
+				}
+			}
+		}
+		wantShortWaits()
+
+		a.asked = nil
+		var loading sync.WaitGroup
+		for range 5 {
+			loading.Go(func() { p.run(t, f) })
+			time.Sleep(12 * time.Millisecond)
+		}
+		loading.Wait()
+		if len(a.asked) != 2*size { // The first query overlaps no other when it is sent.
+			t.Errorf("%d nodes have served %d requests", size, len(a.asked))
+		}
+
+		time.Sleep(burstLength)
+		wantShortWaits()
+	})
+}
+
 // wantCountsInBatch runs three equal queries as a batch, and expects a result from each node.
 func wantCountsInBatch(t *testing.T, f *Fleet, size int) {
 	t.Helper()

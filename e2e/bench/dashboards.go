@@ -127,9 +127,15 @@ func (d *dashboards) compare(ctx context.Context, r panels.Range, state string) 
 		}, containers(pods)...)
 		return responses, usage, err
 	}
-	ours, usage, err := measure(strictURL(d.aggregator), append([]*pod{d.aggregator}, d.agents...)...)
+	// Grafana does not use /strict, whose queries share no requests.
+	ours, usage, err := measure("http://"+hostPort(d.aggregator.addr, apiPort), append([]*pod{d.aggregator}, d.agents...)...)
 	if err != nil {
 		return err
+	}
+	for i, q := range d.queries {
+		if err := checkComplete(ours[i]); err != nil {
+			return fmt.Errorf("%s: %s: %w", result.work, q.Expr, err)
+		}
 	}
 	result.rollcall = rollcallUsage{nodes: d.nodes, aggregator: usage[d.aggregator.Container], agent: meanUsage(usage, d.agents)}
 	for _, s := range d.stores {

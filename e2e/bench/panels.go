@@ -51,3 +51,15 @@ func checkAgreement(ours, theirs []byte) error {
 	}
 	return nil
 }
+
+// checkComplete returns an error if a response has warnings. A result that lacks nodes would look cheaper than it is.
+func checkComplete(response []byte) error {
+	var parsed struct{ Warnings []string }
+	if err := json.Unmarshal(response, &parsed); err != nil {
+		return err
+	}
+	if len(parsed.Warnings) > 0 {
+		return fmt.Errorf("the result has the warnings %q", parsed.Warnings)
+	}
+	return nil
+}

@@ -194,6 +194,7 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 		c.forget("shop/gone")
 		c.advance(300) // The recorder has dropped those changes.
 		c.wantFirstView("…oom_kill…")
+		c.wantPanelsToShareRequests()
 
 		c.restartAggregators()
 		c.advance(420)

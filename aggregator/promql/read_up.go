@@ -118,7 +118,7 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	if err := q.addPreviousBlock(ctx, req, needed, nodes, set); err != nil {
 		return nil, covered, err
 	}
-	return nodes, covered, q.findOutages(ctx, req, hints, nodes, set)
+	return nodes, covered, q.findOutages(ctx, req, hints, nodes)
 }
 
 // addPreviousBlock reads the block before a range for the nodes without a measurement in it. A measurement in that
@@ -145,7 +145,7 @@ func (q *querier) addPreviousBlock(ctx context.Context, req query.Request, neede
 }
 
 // findOutages sets silentFrom for the nodes whose measurements begin late although they have taken older samples.
-func (q *querier) findOutages(ctx context.Context, req query.Request, hints *storage.SelectHints, nodes map[string]*nodeHistory, set *seriesset.Set) error {
+func (q *querier) findOutages(ctx context.Context, req query.Request, hints *storage.SelectHints, nodes map[string]*nodeHistory) error {
 	from := hints.Start / 1000
 	before := period.Period{From: from - longestOutage, To: from}
 	var unknown []string
@@ -169,15 +169,20 @@ func (q *querier) findOutages(ctx context.Context, req query.Request, hints *sto
 	req.Step = model.BlockSeconds
 	req.Agg = model.Last
 	req.Where = req.Where.And(model.NodeLabel, unknown)
-	older, covered, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error {
-		return fleetHistory{ctx, q}.Read(req, summary.Columns(model.Measured), use)
+	hasRun := map[string]bool{}
+	err := fleetHistory{ctx, q}.Read(req, []model.Metric{model.Measured}, func(steps *query.Reader) error {
+		for node := range steps.Series() {
+			hasRun[node.Node] = node.Len() > 0
+		}
+		for _, l := range steps.Result().Coverage.Lost {
+			if l.Why != coverage.NoAgent && l.Why != coverage.WrongClock {
+				hasRun[l.Node] = true
+			}
+		}
+		return ctx.Err()
 	})
-	lost := map[string]bool{}
-	for _, l := range covered.Lost {
-		lost[l.Node] = lost[l.Node] || l.Why != coverage.NoAgent && l.Why != coverage.WrongClock
-	}
 	for _, name := range unknown {
-		if n := older[name]; lost[name] || n != nil && len(n.points) > 0 {
+		if hasRun[name] {
 			nodes[name].silentFrom = hints.Start
 		}
 	}

@@ -116,3 +116,17 @@ func TestComputedSinceLongAgo(t *testing.T) {
 		}
 	}))
 }
+
+// The outage began more than a block before the range, so only a search of the earlier samples shows that the node had run.
+func TestUpInALongOutage(t *testing.T) {
+	t.Parallel()
+	const kubelet = `up{job="kubelet", metrics_path="/metrics", node="node-1"}`
+	inFleet(t, []string{"node-1", "node-2"}, running(func(f *fleet) {
+		f.node().failing(errDown) // from slot 90 on
+		f.until(2402)
+		f.node().failing(nil)
+		f.until(2702)
+		f.saying("up", func(a *aggregator) string { return a.evaluated("/strict", kubelet, 2100, 2700) }, "200, 0 warnings: node-1=00000111111")
+		f.saying("up in the outage", func(a *aggregator) string { return a.evaluated("/strict", kubelet, 2000, 2000) }, "200, 0 warnings: node-1=0")
+	}))
+}

@@ -16,8 +16,12 @@ type RunSeries struct {
 	Runs []chunk.Run
 }
 
-// Runs is like [Reader.Series], but yields runs. A pod has separate series for each of its nodes. The request must have no step.
+// Runs is like [Reader.Series], but yields runs. A pod has separate series for each of its nodes. It panics if the
+// request has a step.
 func (r *Reader) Runs() iter.Seq[*RunSeries] {
+	if r.request.Step != 0 {
+		panic("query: runs of a request with a step")
+	}
 	return func(yield func(*RunSeries) bool) {
 		pod := &r.runs
 		pod.columns = r.columns

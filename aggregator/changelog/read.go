@@ -171,6 +171,14 @@ func (r *Recorder) KindLog(kind state.Kind, f *state.Filter) (state.Log, []Gap) 
 	return part, appendGaps(gaps, dropped, r.whyDropped(w))
 }
 
+// KindWatched returns the watched time of [Recorder.KindLog] without a filter. It copies no object.
+func (r *Recorder) KindWatched(kind state.Kind) period.Set {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	w := r.peek(kind)
+	return w.log.watched(w.watched, untilNow(period.Period{To: math.MaxInt64}))
+}
+
 func (r *Recorder) whyDropped(w *watch) string {
 	switch {
 	case w.log.tight:

@@ -118,8 +118,7 @@ func (r *statesRun) unobserved(node string) period.Set {
 // nodesWatchedSince returns the first time at which an aggregator is known to have watched Nodes, or 0. Later
 // gaps are reported for the whole kind.
 func (r *statesRun) nodesWatchedSince() int64 {
-	log, _ := r.recorder.KindLog(state.KindNode, nil)
-	return log.Watched.Bounds().From
+	return r.recorder.KindWatched(state.KindNode).Bounds().From
 }
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.

@@ -18,12 +18,13 @@ import (
 const periodsMetric = "container_cpu_cfs_periods_total"
 
 // appendPeriods stores a counter of cAdvisor for some pods, from start until end in Unix seconds. Its samples are late, and
-// it has resets, absences and missed readings.
+// it has missed readings. Every second pod also has resets and absences.
 func (n *node) appendPeriods(pods int, end int64) {
 	rnd := rand.New(rand.NewPCG(1, 125))
 	counters := make([]labelled.Sample, pods)
 	for i := range counters {
 		counters[i] = labelledtest.Sample(periodsMetric, 0, "container", "app", "namespace", "shop", "node", n.name, "pod", fmt.Sprint("web-", i))
+		counters[i].V = 1e7
 	}
 	for at := int64(start); at < end; at += 60 {
 		if rnd.IntN(400) == 0 {
@@ -34,7 +35,7 @@ func (n *node) appendPeriods(pods int, end int64) {
 			c := &counters[i]
 			c.T = at*1000 - rnd.Int64N(20_000)
 			c.V += float64(rnd.IntN(600))
-			if rnd.IntN(100) == 0 {
+			if i%2 == 0 && rnd.IntN(100) == 0 {
 				c.V = 0
 			} else {
 				samples = append(samples, *c)

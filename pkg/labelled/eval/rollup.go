@@ -102,7 +102,7 @@ type rollupRead struct {
 	node     *Node
 	ended    int64 // see [Request.Ended]
 	selector selectorKey
-	// series has the result, in the order of their first samples. index has their positions.
+	// series has the result. index has their positions until they are sorted.
 	series []*Group
 	index  map[labels.Labels]int
 	// empty has the final spans without series that were read.

@@ -14,6 +14,9 @@ import (
 const (
 	// maxRollupBytes limits a [RollupCache]. That is two weeks of about 2000 series.
 	maxRollupBytes = 8 << 20
+	// maxBytesForSources is the size up to which it also keeps series that are not scraped. That holds two weeks of throttling
+	// on a full node, and leaves the rest to the rules on scraped series.
+	maxBytesForSources = 2 << 20
 	// spanBytes is the memory of a span without its series, and rollupBytes the memory of a series without its labels.
 	spanBytes, rollupBytes = 208, 96
 	// maxOversized limits the operations that a cache remembers as having too many series, to about 200 KiB.
@@ -69,7 +72,11 @@ func (c *RollupCache) put(key rollupKey, series []seriesRollup) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	bytes := spanBytes + len(series)*rollupBytes
-	if c.spans.Size()+c.labelBytes+bytes > maxRollupBytes {
+	limit := maxRollupBytes
+	if key.selector.source != labelled.Scrape {
+		limit = maxBytesForSources
+	}
+	if c.spans.Size()+c.labelBytes+bytes > limit {
 		return
 	}
 	series = slices.Clone(series)

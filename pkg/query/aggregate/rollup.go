@@ -72,10 +72,17 @@ func (f Function) SupportsRollups() bool {
 func (d *Rollup) Value(f Function, from, to int64) (_ float64, ok bool) {
 	ends := extent{first: d.first, last: d.last, count: int(d.count), from: from, to: to}
 	grown := d.last.V - d.first.V
+	isSlope := d.resets == 0 && coversWindow(d.first, d.last, int(d.count), from, to) // as in [Function.StepsOr], which rounds the same
 	switch f {
 	case "rate":
+		if isSlope {
+			return slope(d.first, d.last, 1000), true
+		}
 		return ends.extrapolate(grown+d.dropped, true) / (float64(to-from) / 1000), d.count > 1
 	case "increase":
+		if isSlope {
+			return slope(d.first, d.last, float64(to-from)), true
+		}
 		return ends.extrapolate(grown+d.dropped, true), d.count > 1
 	case "delta":
 		return ends.extrapolate(grown, false), d.count > 1

@@ -43,14 +43,9 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 		if from >= to {
 			continue
 		}
-		// Usually a counter extends to both ends of the window. Extrapolation then equals its
-		// slope.
-		if first, last := points[from], points[to-1]; per > 0 && first.T < last.T {
-			grown, span := last.V-first.V, last.T-first.T
-			if max(first.T-(end-length), end-last.T)*int64(to-from-1) <= span && first.V >= grown {
-				values[i] = grown * per / float64(span)
-				continue
-			}
+		if first, last := points[from], points[to-1]; per > 0 && coversWindow(first, last, to-from, end-length, end) {
+			values[i] = slope(first, last, per)
+			continue
 		}
 		if w == nil {
 			w = &window{rising: rising, argument: argument}
@@ -61,6 +56,19 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 			values[i] = v
 		}
 	}
+}
+
+// coversWindow reports whether count points of a counter without resets extend to both ends of the window (from, to], as they
+// usually do. Prometheus' extrapolation then equals their slope.
+func coversWindow(first, last Point, count int, from, to int64) bool {
+	measured := last.T - first.T
+	reachesEnds := max(first.T-from, to-last.T)*int64(count-1) <= measured
+	return measured > 0 && reachesEnds && first.V >= last.V-first.V
+}
+
+// slope returns the growth between two points, scaled to a period in milliseconds.
+func slope(first, last Point, per float64) float64 {
+	return (last.V - first.V) * per / float64(last.T-first.T)
 }
 
 // selectSteps implements [Function.StepsOr] for a plain selector.

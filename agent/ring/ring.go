@@ -90,7 +90,7 @@ type Ring struct {
 	log     *slog.Logger
 	metrics *metrics
 	dir     directory // used by the writer
-	// idlePacks has the buffers of the last query, for the next. They hold about one pack.
+	// idlePacks has the buffers of the last query, for the next. They hold one pack, and the directories of one block.
 	idlePacks atomic.Pointer[packScan]
 
 	mu       sync.Mutex

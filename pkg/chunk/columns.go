@@ -196,7 +196,12 @@ func (r *columnReader) isDense(name string, columns []model.Metric) bool {
 	return true
 }
 
-// readRun returns some metrics of the current entity, which must be dense and have a row in each slot. Has is 0 if it has none.
+// hasAny reports whether the current entity has one of some metrics.
+func (r *columnReader) hasAny(name string, columns []model.Metric) bool {
+	return slices.ContainsFunc(columns, func(m model.Metric) bool { return len(r.stripOf(m, name)) > 0 })
+}
+
+// readRun returns some metrics of the current entity, which must be dense and have a row in each slot.
 func (r *columnReader) readRun(t *Table, columns []model.Metric, buffer *RunBuffer) (Run, error) {
 	if err := r.addRows(r.slots); err != nil {
 		return Run{}, err

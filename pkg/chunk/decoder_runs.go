@@ -56,13 +56,16 @@ func (d *Decoder) columnRuns(c *Chunk, q *RunRequest) error {
 
 // visitDense visits the current entity, which has the same columns in all slots of the block.
 func (d *Decoder) visitDense(t *Table, q *RunRequest) error {
+	if !d.columns.hasAny(t.Name, q.Columns) {
+		return nil
+	}
 	run, err := d.columns.readRun(t, q.Columns, q.Buffer)
 	if err != nil {
 		return err
 	}
 	first := run.SlotsBefore(q.From)
 	end := run.SlotsBefore(min(q.To, run.Last()) + 1)
-	if run.Has == 0 || first >= end {
+	if first >= end {
 		return nil
 	}
 	d.runs = append(d.runs[:0], run.Slice(first, end))

@@ -21,8 +21,8 @@ type Blocks struct {
 	Columns []model.Metric
 	// Selects, if not nil, further restricts the pods.
 	Selects func(namespace, pod string) bool
-	// SeePod, if not nil, is called at least once for each selected pod, before its samples are visited.
-	SeePod func(model.PodRef)
+	// OnPod, if not nil, is called at least once for each selected pod, before its samples are visited.
+	OnPod func(model.PodRef)
 }
 
 // Read decodes chunks, which must arrive in block order. It calls visit for the part of each series that lies in one
@@ -61,8 +61,8 @@ func (b Blocks) Read(chunks iter.Seq2[[]byte, error], visit func(*RunSeries)) (k
 		if !p.selected {
 			continue
 		}
-		if b.SeePod != nil && p.changeUID(names.UID) {
-			b.SeePod(model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.lastUID})
+		if b.OnPod != nil && p.changeUID(names.UID) {
+			b.OnPod(model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.lastUID})
 		}
 		s.hold(p, &c)
 	}

@@ -104,7 +104,8 @@ func (m *measurements) add(run *chunk.Run) {
 	m.points = m.points[:n+added]
 }
 
-// timesOf returns the times of a run's measurements, in Unix seconds. If the run lacks them, they are its slots.
+// timesOf returns the times of a run's measurements, in Unix seconds. If the run lacks them, it writes the slots into
+// the absent column.
 func timesOf(run *chunk.Run) []uint64 {
 	times := run.Column(timeColumn)
 	if !run.HasColumn(timeColumn) {

@@ -3,7 +3,7 @@ package top
 import (
 	"iter"
 
-	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // A stretch holds the values of one metric in consecutive slots of equal length. Times and buckets are
@@ -19,10 +19,10 @@ func (s stretch) slot(i int) int64 { return s.from + int64(i)*s.interval }
 func (s stretch) end() int64 { return s.slot(len(s.values)) }
 
 // total returns the sum of the values, each weighted by its seconds.
-func (s stretch) total() float64 { return usage.Sum(s.values) * float64(s.interval) }
+func (s stretch) total() float64 { return chunk.Sum(s.values) * float64(s.interval) }
 
 // extremes returns the lowest and the highest value. The stretch must have a value.
-func (s stretch) extremes() (low, high uint64) { return usage.Extremes(s.values) }
+func (s stretch) extremes() (low, high uint64) { return chunk.Extremes(s.values) }
 
 // split yields pieces that each lie in one bucket, in order. It cuts a slot that spans several buckets.
 func (s stretch) split(g grid) iter.Seq2[int, stretch] {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // digits is the number of significant bits after the leading one. Values that
@@ -56,7 +58,7 @@ func (d *Distribution) AddAll(values []uint64, n uint32) {
 	if n == 0 || len(values) == 0 {
 		return
 	}
-	low, high := Extremes(values)
+	low, high := chunk.Extremes(values)
 	d.Highest = max(d.Highest, high)
 	first, last := bucketOf(low), bucketOf(high)
 	d.span(first, last+1)
@@ -67,16 +69,6 @@ func (d *Distribution) AddAll(values []uint64, n uint32) {
 	for _, v := range values {
 		d.count(bucketOf(v), n)
 	}
-}
-
-// Extremes returns the lowest and the highest of some values. There must be one.
-func Extremes(values []uint64) (low, high uint64) {
-	low = values[0]
-	for _, v := range values {
-		low = min(low, v)
-		high = max(high, v)
-	}
-	return low, high
 }
 
 // Repeat multiplies the count of each value by n, which must not be 0.

@@ -55,25 +55,14 @@ func (u *Use) Add(q *model.Query, run *chunk.Run) (cpu, memory float64) {
 			millicores[i] = (v + nanocores/2) / nanocores
 		}
 		u.CPU.AddAll(millicores, 1)
-		cpu = Sum(millicores)
+		cpu = chunk.Sum(millicores)
 	}
 	if run.HasColumn(memoryColumn) {
 		bytes := run.Column(memoryColumn)
 		u.Memory.AddAll(bytes, 1)
-		memory = Sum(bytes)
+		memory = chunk.Sum(bytes)
 	}
 	return cpu, memory
-}
-
-// Sum returns the sum of some values, which may exceed 64 bits.
-func Sum(values []uint64) float64 {
-	var low, high uint64
-	for _, v := range values {
-		var carry uint64
-		low, carry = bits.Add64(low, v, 0)
-		high += carry
-	}
-	return float64(high)*(1<<64) + float64(low)
 }
 
 // see records the parts of the time range in which the slots of a run lie.

@@ -53,7 +53,7 @@ func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) 
 	var unreadable error
 	if s.Node != "" && !u.NoSamples && !u.Empty() {
 		blocks := usage.Blocks(j.query)
-		blocks.SeePod = j.notePod
+		blocks.OnPod = j.notePod
 		_, unreadable = blocks.Read(s.Chunks(j.query), j.addSeries)
 	}
 	for _, r := range j.records {

@@ -75,6 +75,8 @@ type columnReader struct {
 
 	strips             stripDecoder
 	values, workingSet []uint64 // scratch
+	// partial has, for each row, the mask of its columns that other rows lack. It is empty if there are none.
+	partial []uint32
 }
 
 // open finds the columns of a chunk.
@@ -186,40 +188,65 @@ func (r *columnReader) readValues(t *Table, columns []model.Metric) error {
 	return nil
 }
 
-// isDense reports whether each of some metrics of the current entity is present in all its rows, or in none.
-func (r *columnReader) isDense(name string, columns []model.Metric) bool {
-	for _, m := range columns {
-		if isPartial(r.stripOf(m, name)) {
-			return false
-		}
-	}
-	return true
-}
-
 // hasAny reports whether the current entity has one of some metrics.
 func (r *columnReader) hasAny(name string, columns []model.Metric) bool {
 	return slices.ContainsFunc(columns, func(m model.Metric) bool { return len(r.stripOf(m, name)) > 0 })
 }
 
-// readRun returns some metrics of the current entity, which must be dense and have a row in each slot.
-func (r *columnReader) readRun(t *Table, columns []model.Metric, buffer *RunBuffer) (Run, error) {
+// readRuns appends the runs of the current entity to dst. The entity must have a row in each slot, and one of the columns.
+func (r *columnReader) readRuns(dst []Run, t *Table, columns []model.Metric, buffer *RunBuffer) ([]Run, error) {
 	if err := r.addRows(r.slots); err != nil {
-		return Run{}, err
+		return nil, err
 	}
-	run := buffer.NewRun(RunHead{From: r.header.Block, Interval: int64(t.Interval), Start: t.Start}, r.slots, len(columns))
+	block := buffer.NewRun(RunHead{From: r.header.Block, Interval: int64(t.Interval), Start: t.Start}, r.slots, len(columns))
+	r.partial = r.partial[:0]
 	for i, m := range columns {
 		if len(r.stripOf(m, t.Name)) == 0 {
 			continue
 		}
-		if _, err := r.decodeMetric(run.Column(i), t.Name, m); err != nil {
-			return Run{}, err
+		present, err := r.decodeMetric(block.Column(i), t.Name, m)
+		if err != nil {
+			return nil, err
 		}
 		if m == model.Measured {
-			addSlots(run.Column(i), run.From, run.Interval)
+			addSlots(block.Column(i), block.From, block.Interval)
 		}
-		run.Has |= 1 << i
+		if present == nil {
+			block.Has |= 1 << i
+		} else {
+			r.addPartial(i, present)
+		}
 	}
-	return run, nil
+	if len(r.partial) == 0 {
+		return append(dst, block), nil
+	}
+	return appendPartial(dst, &block, r.partial), nil
+}
+
+// addPartial adds a column to the masks of the rows that have it.
+func (r *columnReader) addPartial(column int, present bitmap) {
+	if len(r.partial) == 0 {
+		r.partial = append(r.partial, make([]uint32, r.slots)...)
+	}
+	for row := range r.partial {
+		r.partial[row] |= uint32(present.bit(row)) << (column % 32)
+	}
+}
+
+// appendPartial cuts a run wherever the mask of its further columns changes, and appends the parts with values to dst.
+func appendPartial(dst []Run, whole *Run, masks []uint32) []Run {
+	for first := 0; first < len(masks); {
+		end := first + 1
+		for end < len(masks) && masks[end] == masks[first] {
+			end++
+		}
+		if has := whole.Has | masks[first]; has != 0 {
+			dst = append(dst, whole.Slice(first, end))
+			dst[len(dst)-1].Has = has
+		}
+		first = end
+	}
+	return dst
 }
 
 // addSlots turns offsets from consecutive slots into times.

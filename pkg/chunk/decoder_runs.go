@@ -39,13 +39,14 @@ func (d *Decoder) columnRuns(c *Chunk, q *RunRequest) error {
 		if err != nil {
 			return err
 		}
-		if d.wants != nil && !d.wants(t.Name) {
+		isWanted := d.wants == nil || d.wants(t.Name)
+		if !isWanted || !d.columns.hasAny(t.Name, q.Columns) {
 			continue
 		}
-		if len(slots) == 0 && d.columns.isDense(t.Name, q.Columns) {
-			err = d.visitDense(t, q)
+		if len(slots) == 0 {
+			err = d.visitWholeBlock(t, q)
 		} else {
-			err = d.visitSparse(t, slots, q)
+			err = d.visitSlots(t, slots, q)
 		}
 		if err != nil {
 			return err
@@ -54,26 +55,39 @@ func (d *Decoder) columnRuns(c *Chunk, q *RunRequest) error {
 	return nil
 }
 
-// visitDense visits the current entity, which has the same columns in all slots of the block.
-func (d *Decoder) visitDense(t *Table, q *RunRequest) error {
-	if !d.columns.hasAny(t.Name, q.Columns) {
-		return nil
-	}
-	run, err := d.columns.readRun(t, q.Columns, q.Buffer)
+// visitWholeBlock visits the current entity, which has a row in each slot of the block.
+func (d *Decoder) visitWholeBlock(t *Table, q *RunRequest) error {
+	runs, err := d.columns.readRuns(d.runs[:0], t, q.Columns, q.Buffer)
 	if err != nil {
 		return err
 	}
-	first := run.SlotsBefore(q.From)
-	end := run.SlotsBefore(min(q.To, run.Last()) + 1)
-	if first >= end {
+	d.runs = runs
+	runs = between(runs, q.From, q.To)
+	if len(runs) == 0 {
 		return nil
 	}
-	d.runs = append(d.runs[:0], run.Slice(first, end))
-	return q.Visit(t.Name, d.runs)
+	return q.Visit(t.Name, runs)
 }
 
-// visitSparse visits the current entity, which lacks some slots or values.
-func (d *Decoder) visitSparse(t *Table, slots bitmap, q *RunRequest) error {
+// between returns the slots from..to of some ordered runs, and overwrites them.
+func between(runs []Run, from, to int64) []Run {
+	for len(runs) > 0 && runs[0].Last() < from {
+		runs = runs[1:]
+	}
+	if len(runs) > 0 && runs[0].From < from {
+		runs[0] = runs[0].Slice(runs[0].SlotsBefore(from), runs[0].Len)
+	}
+	for len(runs) > 0 && runs[len(runs)-1].From > to {
+		runs = runs[:len(runs)-1]
+	}
+	if n := len(runs); n > 0 && runs[n-1].Last() > to {
+		runs[n-1].Len = runs[n-1].SlotsBefore(to + 1)
+	}
+	return runs
+}
+
+// visitSlots visits the current entity, which has rows only in some slots.
+func (d *Decoder) visitSlots(t *Table, slots bitmap, q *RunRequest) error {
 	if err := d.columns.readLines(t, slots); err != nil {
 		return err
 	}

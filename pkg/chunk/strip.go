@@ -113,9 +113,6 @@ func appendDeltas(dst []byte, deltas []uint64, width int) []byte {
 	return dst
 }
 
-// isPartial reports whether an encoded strip has values in only some rows.
-func isPartial(strip []byte) bool { return len(strip) > 0 && strip[0]&partialFlag != 0 }
-
 // A stripDecoder decodes strips, and reuses its memory.
 type stripDecoder struct {
 	distinct []uint64

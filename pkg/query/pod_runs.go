@@ -77,7 +77,7 @@ func (p *podRuns) resolve() {
 
 // sum moves the samples of all entities into the pod's own; see [model.Query.Sum].
 func (p *podRuns) sum() {
-	p.total.Reset(p.columns)
+	p.total.Reset(len(p.columns))
 	for _, e := range p.entities[1:] {
 		p.total.Add(e.runs)
 		e.runs = e.runs[:0]

@@ -12,7 +12,7 @@ type RunSeries struct {
 	// Timeline is that of the node, if the request has Ends set.
 	Timeline Timeline
 	// Runs is sorted by time, and has each slot once. Its columns are the metrics passed to the [Reader]. The caller may
-	// overwrite the values.
+	// overwrite the runs and their values.
 	Runs []chunk.Run
 }
 

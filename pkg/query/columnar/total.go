@@ -1,99 +1,86 @@
 package columnar
 
-import (
-	"slices"
-
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-)
+import "github.com/rollcall-metrics/rollcall/pkg/chunk"
 
 // A Total adds up series of runs, slot by slot. Reset reuses its memory. A Total is not safe for concurrent use.
-//
-// Nearly all series of a block have the same slots, and are added as arrays. The others are added as points.
 type Total struct {
-	columns []model.Metric
+	columns int
 	buffer  chunk.RunBuffer
-	// The total is the sum of aligned and unaligned.
-	aligned   []chunk.Run
-	unaligned Series
-	scratch   Series
+	runs    []chunk.Run
+	merged  []chunk.Run // scratch
 }
 
-// Reset empties the total and sets its columns.
-func (t *Total) Reset(columns []model.Metric) {
+// Reset empties the total and sets its number of columns.
+func (t *Total) Reset(columns int) {
 	t.columns = columns
 	t.buffer.Reset()
-	t.aligned = t.aligned[:0]
-	t.unaligned.Reset("", columns)
+	t.runs = t.runs[:0]
 }
 
-// Add is like [Series.Sum]. The runs must be ordered, and are not retained.
-func (t *Total) Add(runs []chunk.Run) {
-	switch {
-	case len(t.aligned) == 0:
-		for i := range runs {
-			t.aligned = append(t.aligned, t.buffer.Clone(&runs[i], len(t.columns)))
-		}
-	case areAligned(t.aligned, runs):
-		t.mergeStarts(runs)
-		for i := range runs {
-			for column := range t.columns {
-				addEach(t.aligned[i].Column(column), runs[i].Column(column))
+// Runs returns the total, which is valid until it changes.
+func (t *Total) Runs() []chunk.Run { return t.runs }
+
+// Add is like [Series.Sum]. The runs must be ordered. Add overwrites the slice, but not the values, and retains neither.
+func (t *Total) Add(runs []chunk.Run) { t.merge(runs, false) }
+
+// Fill is like Add, but leaves the values that the total already has unchanged.
+func (t *Total) Fill(runs []chunk.Run) { t.merge(runs, true) }
+
+// merge cuts the total and some runs into parts that share either all slots or none. Nearly all runs of a block line up, and need
+// no cut.
+func (t *Total) merge(runs []chunk.Run, onlyAbsent bool) {
+	sums, merged := t.runs, t.merged[:0]
+	for len(sums) > 0 && len(runs) > 0 {
+		var part chunk.Run
+		switch sum, run := &sums[0], &runs[0]; {
+		case sum.From < run.From:
+			part, sums = cut(sums, sum.SlotsBefore(run.From))
+		case run.From < sum.From:
+			part, runs = cut(runs, run.SlotsBefore(sum.From))
+			part = t.buffer.Clone(&part, t.columns)
+		default:
+			shared := 1
+			if sum.Interval == run.Interval {
+				shared = min(sum.Len, run.Len)
 			}
+			t.combine(sum, run, shared, onlyAbsent)
+			start, has := max(sum.Start, run.Start), sum.Has|run.Has
+			part, sums = cut(sums, shared)
+			_, runs = cut(runs, shared)
+			part.Start = start
+			part.Has = has
 		}
-	default:
-		t.unaligned.Sum(t.pointsOf(runs))
+		merged = append(merged, part)
 	}
-}
-
-// Fill is like [Series.Fill]. The runs must be ordered, and are not retained.
-func (t *Total) Fill(runs []chunk.Run) {
-	switch {
-	case len(runs) == 0:
-	case t.unaligned.Len() == 0 && areAligned(t.aligned, runs):
-		t.mergeStarts(runs)
-	default:
-		t.unalign()
-		t.unaligned.Fill(t.pointsOf(runs))
-	}
-}
-
-// Runs returns the total, which is valid until the next call of a method.
-func (t *Total) Runs() []chunk.Run {
-	if t.unaligned.Len() > 0 {
-		t.unalign()
-		t.aligned = t.unaligned.AppendRuns(t.aligned, &t.buffer)
-		t.unaligned.Reset("", t.columns)
-	}
-	return t.aligned
-}
-
-// unalign moves the whole total into t.unaligned.
-func (t *Total) unalign() {
-	t.unaligned.Sum(t.pointsOf(t.aligned))
-	t.aligned = t.aligned[:0]
-}
-
-// mergeStarts gives each aligned run the start of its youngest entity.
-func (t *Total) mergeStarts(runs []chunk.Run) {
+	merged = append(merged, sums...)
 	for i := range runs {
-		t.aligned[i].Start = max(t.aligned[i].Start, runs[i].Start)
+		merged = append(merged, t.buffer.Clone(&runs[i], t.columns))
 	}
+	t.runs, t.merged = merged, t.runs
 }
 
-// pointsOf returns some runs as a series, which is valid until the next call.
-func (t *Total) pointsOf(runs []chunk.Run) *Series {
-	t.scratch.Reset("", t.columns)
-	t.scratch.AddRuns(runs)
-	return &t.scratch
+// cut removes n slots from the first of some runs, and returns them.
+func cut(runs []chunk.Run, n int) (first chunk.Run, rest []chunk.Run) {
+	first = runs[0]
+	if n == first.Len {
+		return first, runs[1:]
+	}
+	runs[0] = first.Slice(n, first.Len)
+	first.Len = n
+	return first, runs
 }
 
-// areAligned reports whether two lists of runs have the same slots and the same columns.
-func areAligned(a, b []chunk.Run) bool {
-	return slices.EqualFunc(a, b, func(a, b chunk.Run) bool {
-		sameSlots := a.From == b.From && a.Interval == b.Interval && a.Len == b.Len
-		return sameSlots && a.Has == b.Has
-	})
+// combine adds the values in the first n slots of a run to a sum.
+func (t *Total) combine(sum, run *chunk.Run, n int, onlyAbsent bool) {
+	for column := range t.columns {
+		switch {
+		case !run.HasColumn(column):
+		case !sum.HasColumn(column):
+			copy(sum.Column(column), run.Column(column)[:n])
+		case !onlyAbsent:
+			addEach(sum.Column(column), run.Column(column)[:n])
+		}
+	}
 }
 
 func addEach(sums, values []uint64) {

@@ -84,7 +84,7 @@ func (n *node) beginBlock(namespace string, block int64) {
 	}
 	n.current = n.records[namespace]
 	n.block = block
-	n.total.Reset(n.columns)
+	n.total.Reset(len(n.columns))
 }
 
 // endBlock moves the total into its record.

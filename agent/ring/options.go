@@ -44,6 +44,9 @@ func options(s *store, l listener) *pebble.Options {
 		// A block that is this full, in percent, ends before a value that does not fit. By default,
 		// Pebble would add that value, and a small column would cost as much as its large neighbor.
 		o.Levels[i].BlockSizeThreshold = 10
+		// The index of a table then has one level. Pebble tries to flip each bit of a damaged
+		// block, so a larger one would take too long.
+		o.Levels[i].IndexBlockSize = 16 << 10
 	}
 	// Chunks are delta-encoded, and do not compress further.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })

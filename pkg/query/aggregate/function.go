@@ -18,12 +18,12 @@ type window struct {
 	rising bool
 	// argument is that of [Function.Steps].
 	argument float64
-	// values is a buffer for quantile.
-	values []float64
+	// buffer is set only for quantile.
+	buffer *[]float64
 }
 
 // functions lists the functions that nodes compute.
-var functions = map[Function]func(*window) (float64, bool){
+var functions = map[Function]func(window) (float64, bool){
 	"":                  last,
 	"last_over_time":    last,
 	"rate":              rate,
@@ -57,15 +57,15 @@ func (f Function) Estimates() bool {
 	return f == "rate" || f == "irate" || f == "increase" || f == "delta"
 }
 
-func last(w *window) (float64, bool) { return w.points[len(w.points)-1].V, true }
+func last(w window) (float64, bool) { return w.points[len(w.points)-1].V, true }
 
-func present(*window) (float64, bool) { return 1, true }
+func present(window) (float64, bool) { return 1, true }
 
-func count(w *window) (float64, bool) { return float64(len(w.points)), true }
+func count(w window) (float64, bool) { return float64(len(w.points)), true }
 
 // As in PromQL, minimum and maximum prefer a number to NaN.
 
-func minimum(w *window) (float64, bool) {
+func minimum(w window) (float64, bool) {
 	low := w.points[0].V
 	for _, p := range w.points[1:] {
 		if p.V < low || math.IsNaN(low) {
@@ -75,7 +75,7 @@ func minimum(w *window) (float64, bool) {
 	return low, true
 }
 
-func maximum(w *window) (float64, bool) {
+func maximum(w window) (float64, bool) {
 	high := w.points[0].V
 	for _, p := range w.points[1:] {
 		if p.V > high || math.IsNaN(high) {
@@ -85,13 +85,13 @@ func maximum(w *window) (float64, bool) {
 	return high, true
 }
 
-func changes(w *window) (float64, bool) { return w.countPairs(isChange), true }
+func changes(w window) (float64, bool) { return w.countPairs(isChange), true }
 
 func isChange(before, after float64) bool {
 	return after != before && (!math.IsNaN(after) || !math.IsNaN(before))
 }
 
-func resets(w *window) (float64, bool) {
+func resets(w window) (float64, bool) {
 	return w.countPairs(func(before, after float64) bool { return after < before }), true
 }
 
@@ -105,7 +105,7 @@ func (w *window) countPairs(meets func(before, after float64) bool) (n float64) 
 	return n
 }
 
-func sum(w *window) (float64, bool) {
+func sum(w window) (float64, bool) {
 	t := total{sum: w.points[0].V}
 	for _, p := range w.points[1:] {
 		t.add(p.V)
@@ -113,12 +113,12 @@ func sum(w *window) (float64, bool) {
 	return t.value(), true
 }
 
-func avg(w *window) (float64, bool) {
+func avg(w window) (float64, bool) {
 	v, _ := sum(w)
 	return v / float64(len(w.points)), true
 }
 
-func irate(w *window) (float64, bool) {
+func irate(w window) (float64, bool) {
 	n := len(w.points)
 	if n < 2 {
 		return 0, false
@@ -131,13 +131,13 @@ func irate(w *window) (float64, bool) {
 	return grown / (float64(last.T-before.T) / 1000), true
 }
 
-func rate(w *window) (float64, bool) {
+func rate(w window) (float64, bool) {
 	grown, ok := increase(w)
 	return grown / (float64(w.to-w.from) / 1000), ok
 }
 
 // increase returns the growth of a counter in the window, corrected for resets.
-func increase(w *window) (float64, bool) {
+func increase(w window) (float64, bool) {
 	p := w.points
 	if len(p) < 2 {
 		return 0, false
@@ -151,7 +151,7 @@ func increase(w *window) (float64, bool) {
 	return w.extent().extrapolate(grown, true), true
 }
 
-func delta(w *window) (float64, bool) {
+func delta(w window) (float64, bool) {
 	p := w.points
 	if len(p) < 2 {
 		return 0, false

@@ -10,23 +10,24 @@ import (
 const Quantile Function = "quantile_over_time"
 
 // quantile interpolates between the two values around the quantile's rank. As in Prometheus, NaN ranks lowest.
-func quantile(w *window) (float64, bool) {
-	w.values = slices.Grow(w.values[:0], len(w.points))
+func quantile(w window) (float64, bool) {
+	*w.buffer = slices.Grow(*w.buffer, len(w.points))
+	values := *w.buffer
 	for _, p := range w.points {
 		if !math.IsNaN(p.V) {
-			w.values = append(w.values, p.V)
+			values = append(values, p.V)
 		}
 	}
 	rank, weight := math.Modf(w.argument * float64(len(w.points)-1))
-	nans := len(w.points) - len(w.values)
+	nans := len(w.points) - len(values)
 	index := int(rank) - nans
 	if index < 0 {
 		return math.NaN(), true
 	}
-	quickselect(w.values, index)
-	lower := w.values[index]
+	quickselect(values, index)
+	lower := values[index]
 	upper := lower
-	if above := w.values[index+1:]; len(above) > 0 {
+	if above := values[index+1:]; len(above) > 0 {
 		upper = slices.Min(above)
 	}
 	return lower*(1-weight) + upper*weight, true

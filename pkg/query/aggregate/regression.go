@@ -2,12 +2,12 @@ package aggregate
 
 import "math"
 
-func deriv(w *window) (float64, bool) {
+func deriv(w window) (float64, bool) {
 	slope, _ := w.fit(w.points[0].T)
 	return slope, len(w.points) > 1
 }
 
-func predictLinear(w *window) (float64, bool) {
+func predictLinear(w window) (float64, bool) {
 	slope, atEnd := w.fit(w.to)
 	return atEnd + slope*w.argument, len(w.points) > 1
 }

@@ -34,7 +34,10 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 		per = float64(length)
 	}
 	value := functions[f]
-	var w *window // Most rates need none.
+	w := window{rising: rising, argument: argument}
+	if f == Quantile {
+		w.buffer = new([]float64)
+	}
 	var begins, ends cursor
 	for i := range values {
 		end := start + int64(i)*step
@@ -46,9 +49,6 @@ func (f Function) StepsOr(none float64, values []float64, points []Point, start,
 		if first, last := points[from], points[to-1]; per > 0 && coversWindow(first, last, to-from, end-length, end) {
 			values[i] = slope(first, last, per)
 			continue
-		}
-		if w == nil {
-			w = &window{rising: rising, argument: argument}
 		}
 		w.points = points[from:to]
 		w.from, w.to = end-length, end

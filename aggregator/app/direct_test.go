@@ -258,7 +258,9 @@ func TestAgentlessHistoryIsShort(t *testing.T) {
 		}
 		span := func(from, to int64) string { return fmt.Sprintf("?start=%d&end=%d", began+from, began+to) }
 		time.Sleep(time.Minute)
-		check("/api/v1/node"+span(-600, 30), unkept("a", -600, -15), unkept("b", -600, -15))
+		check("/api/v1/node" + span(-600, 30))
+		c.expect("/api/v1/node"+span(-600, 30), `"knownSince"`)
+		c.expect("/strict/api/v1/query?query=count_over_time(node_memory_working_set_bytes[1h])", `"success"`, `"infos"`)
 		time.Sleep(34 * time.Minute)
 		check("/api/v1/node?window=15m")
 		check("/api/v1/node/a"+span(0, 2000), unkept("a", 0, 900))

@@ -35,7 +35,8 @@ type Env struct {
 	Agents Expected
 	// NodesChanged returns a channel that is closed at the next change of Config.Nodes. It is nil if they never change.
 	NodesChanged func() <-chan struct{}
-	// Created returns when a node was created, in Unix seconds, or 0 if that is unknown.
+	// Created returns when a node was created, or when the history began if that is later. It returns Unix seconds, or 0 if
+	// that is unknown.
 	Created func(node string) int64
 	// Patience is how long [Reader.Ready] waits for a kubelet.
 	Patience time.Duration

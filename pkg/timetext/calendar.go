@@ -17,9 +17,15 @@ const (
 	forward  = 1
 )
 
+// The parts of calendarTime.
+const (
+	datePattern  = `\d{4}[-/]\d\d?[-/]\d\d?|\d\d-\d\d|[A-Za-z]{3,9} +\d\d?\b|\d\d? +[A-Za-z]{3,9}|(?i:today|yesterday)`
+	clockPattern = `\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[AaPp][Mm]\b)?`
+	zonePattern  = ` *[A-Za-z]{1,5}|(?: *[+-]| +)\d\d(?::?\d\d)?(?: [A-Z]{1,5})?`
+)
+
 // calendarTime matches a date, a time of day and a zone. Each may be empty.
-var calendarTime = regexp.MustCompile(`^(\d{4}[-/]\d\d?[-/]\d\d?|\d\d-\d\d|[A-Za-z]{3} +\d\d?\b|today|yesterday)?` +
-	`(?:(?:^|[Tt]|,? +)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)( *[A-Za-z]{1,5}|(?: *[+-]| +)\d\d(?::?\d\d)?(?: [A-Z]{1,5})?)?)?$`)
+var calendarTime = regexp.MustCompile(`^(` + datePattern + `)??(?:(?:^|[Tt]|,? +)(` + clockPattern + `)(` + zonePattern + `)?)?$`)
 
 // A calendar is a date and a time as a clock shows them. The errors of its functions continue a
 // sentence about the input.
@@ -47,23 +53,20 @@ func parseCalendar(s string, now time.Time) (c calendar, err error) {
 	case zone[0] >= 'A':
 		c.name = strings.ToUpper(zone)
 	case date == "" && zone[0] != '+':
-		return c, fmt.Errorf("is ambiguous: %s could be an offset or the end of a range; add the date", zone)
+		return c, fmt.Errorf("is ambiguous: %s could be an offset or the end of a range; write one time, in RFC 3339 if it has an offset", zone)
 	default:
 		if c.zone, err = parseOffset(zone); err != nil {
 			return c, err
 		}
 	}
-	if c.name == "AM" || c.name == "PM" {
-		return c, errors.New("has AM or PM; use the 24-hour clock")
-	}
 	if clock != "" {
-		t, ok := parseAny(clock, "15:04", time.TimeOnly)
+		t, ok := parseAny(strings.ToUpper(strings.ReplaceAll(clock, " ", "")), "15:04", time.TimeOnly, "3:04PM", "3:04:05PM")
 		if !ok {
 			return c, errors.New("has a time of day that does not exist")
 		}
 		c.clock = t.Sub(t.Truncate(24 * time.Hour))
 	}
-	switch date {
+	switch strings.ToLower(date) {
 	case "":
 	case "today":
 		c.year, c.month, c.day = now.In(c.zone).Date()
@@ -71,7 +74,7 @@ func parseCalendar(s string, now time.Time) (c calendar, err error) {
 		year, month, day := now.In(c.zone).Date()
 		c.year, c.month, c.day = time.Date(year, month, day-1, 0, 0, 0, 0, time.UTC).Date()
 	default:
-		t, ok := parseAny(date, "2006-1-2", "2006/1/2", "01-02", "Jan 2")
+		t, ok := parseAny(date, "2006-1-2", "2006/1/2", "01-02", "Jan 2", "January 2", "2 Jan", "2 January")
 		if !ok {
 			return c, errors.New("has a date that does not exist; the order is year, month, day")
 		}

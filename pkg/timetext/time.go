@@ -21,8 +21,8 @@ var (
 // ParseTime parses a point in time:
 //
 //   - Unix seconds, or RFC 3339, in which a space may replace the plus of the offset, as in a URL
-//   - a time of day (03:12, 03:12:30), a date (2026-12-25), or both. The date may also be 2026/12/25,
-//     12-25, Dec 25, today or yesterday. A zone may follow: UTC, an offset, or a name of now's zone
+//   - a time of day (03:12, 03:12:30, 3:12 pm), a date (2026-12-25), or both. The date may also be 2026/12/25,
+//     12-25, Dec 25, 25 December, today or yesterday. A zone may follow: UTC, an offset, or a name of now's zone
 //   - now, or a duration before it: -2h, now-2h, 2h ago
 //
 // A time without a zone is in that of now. Without a date or a year, it is the last occurrence up to now.

@@ -42,6 +42,11 @@ func TestParseTime(t *testing.T) {
 		{text: "12-25 03:12", want: "2026-12-25T02:12:00Z"},
 		{text: "Dec 27 03:12", want: "2025-12-27T02:12:00Z"},
 		{text: "Jul  4 03:12:30", want: "2026-07-04T01:12:30Z"},
+		{text: "3:12 pm", want: "2026-12-25T14:12:00Z"},
+		{text: "12:05AM UTC", want: "2026-12-26T00:05:00Z"},
+		{text: "25 december 03:12", want: "2026-12-25T02:12:00Z"},
+		{text: "December 25", want: "2026-12-24T23:00:00Z"},
+		{text: "Yesterday 03:12", want: "2026-12-25T02:12:00Z"},
 		{text: "Feb 29", want: "2024-02-28T23:00:00Z"},
 		{text: "yesterday 03:12", want: "2026-12-25T02:12:00Z"},
 		{text: "today", want: "2026-12-25T23:00:00Z"},
@@ -78,7 +83,7 @@ func TestParseTimeNamesTheCause(t *testing.T) {
 		{text: "1798000000000", want: "milliseconds"},
 		{text: "03:00-04:00", want: "range"},
 		{text: "03:12 CST", want: "several zones"},
-		{text: "3:12 pm", want: "24-hour"},
+		{text: "13:12 pm", want: "time of day"},
 		{text: "2h", want: "write -2h"},
 		{text: "-1M", want: "months"},
 		{text: "25:00", want: "time of day"},
@@ -105,6 +110,41 @@ func TestParseRange(t *testing.T) {
 		start, end, startErr, endErr := ParseRange(tt[0], tt[1], inBerlin(t, ""))
 		if got := start.Format("01-02 15:04, ") + end.Format("01-02 15:04"); got != tt[2] || startErr != nil || endErr != nil {
 			t.Errorf("%q: got %s, %v, %v", tt, got, startErr, endErr)
+		}
+	}
+}
+
+func TestParsePeriod(t *testing.T) {
+	for text, want := range map[string]string{
+		"09:00-10:00":                   "12-26 09:00 to 12-26 10:00",
+		"23:30-0:30":                    "12-25 23:30 to 12-26 00:30",
+		"Dec 20 09:00-10:00":            "12-20 09:00 to 12-20 10:00",
+		"yesterday 9:00 pm-10:00 pm":    "12-25 21:00 to 12-25 22:00",
+		"2026-12-20 09:00 to 10:00":     "12-20 09:00 to 12-20 10:00",
+		"2026-12-20 14:00-15:00":        "12-20 14:00 to 12-20 15:00",
+		"2026-12-20 06:00 to 20:00":     "12-20 06:00 to 12-20 20:00",
+		"2026-12-20 – 2026-12-22":       "12-20 00:00 to 12-22 00:00",
+		"-2h..-1h":                      "12-26 09:00 to 12-26 10:00",
+		"10:00-now":                     "12-26 10:00 to 12-26 11:00",
+		"2026-12-20 09:00-10:00":        `"2026-12-20 09:00 to 10:00" for a period, or "2026-12-20T09:00-10:00" for a time`,
+		"2026-12-20 23:00:30-05:00":     "ambiguous",
+		"04:00-03:00":                   "does not end after its start",
+		"01:00 to 02:00 to 03:00":       "more than a start and an end",
+		"03:00 to soon":                 "not a time",
+		"2026-12-20 09:00-05:00":        ErrNoPeriod.Error(),
+		"2026-12-20T09:00-10:00":        ErrNoPeriod.Error(),
+		"2026-12-25 03:12:30 -0500 EST": ErrNoPeriod.Error(),
+		"2026-12-25 03:12:30.123-05:00": ErrNoPeriod.Error(),
+		"2026-12-25":                    ErrNoPeriod.Error(),
+		"now-2h":                        ErrNoPeriod.Error(),
+	} {
+		start, end, err := ParsePeriod(text, inBerlin(t, ""))
+		got := start.Format("01-02 15:04 to ") + end.Format("01-02 15:04")
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
 	}
 }

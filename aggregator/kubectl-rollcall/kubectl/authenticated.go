@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -45,7 +46,7 @@ func (c *connection) openAuthenticated(ctx context.Context, config *rest.Config,
 		return nil, nil, fmt.Errorf("connect to the aggregator %s/%s: %w", pod.Namespace, pod.Name, err)
 	}
 	local := &rest.Config{Host: fmt.Sprintf("https://127.0.0.1:%d", ports[0].Local), QPS: config.QPS}
-	aggregator, err := kubernetes.NewForConfigAndClient(local, &http.Client{Transport: verified, Timeout: timeout})
+	aggregator, err := kubernetes.NewForConfigAndClient(local, &http.Client{Transport: verified, Timeout: cmp.Or(c.requestTimeout, timeout)})
 	if err != nil {
 		closePorts()
 		return nil, nil, err

@@ -40,6 +40,7 @@ Prometheus. After "kubectl rollcall", type:
   top pods -A --since 1d --search db  find a pod, also one that is gone
   workload deployment/cart -n shop    its revisions, and recommended resources
   volumes                             how full volumes are, and when they fill
+  query 'sum(kube_pod_info)'          PromQL, now or with --since over a period
   missing                             the nodes that do not respond
   page                                all of this in a browser
   try                                 the page, without installing Rollcall
@@ -104,7 +105,7 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 	case o.watch && errors.Is(err, context.Canceled):
 		return 0 // Ctrl-C is the normal way to end --watch
 	}
-	message := o.connection.explain(err).Error()
+	message := inZone(o.connection.explain(err).Error(), o.now().Location())
 	if !strings.HasPrefix(message, "unknown command") { // cobra puts its suggestions on lines of their own
 		message = printable(message)
 	}
@@ -113,6 +114,9 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 		for _, command := range advice.commands {
 			fmt.Fprintln(o.err, " ", printable(command))
 		}
+	}
+	if _, ok := errors.AsType[problemsError](err); ok {
+		return exitProblems
 	}
 	return 1
 }
@@ -131,13 +135,13 @@ func newRoot(o *options, version string) *cobra.Command {
 	}
 	fs := root.PersistentFlags()
 	fs.SortFlags = false
-	fs.StringVarP(&o.output, "output", "o", "", "format: wide, json, yaml, csv, or patch for one workload; in csv and json, CPU is in millicores and memory in bytes")
+	fs.StringVarP(&o.output, "output", "o", "", "format: wide, json, yaml, csv, name, or patch for one workload; in csv and json, CPU is in millicores and memory in bytes")
 	fs.BoolVarP(&o.watch, "watch", "w", false, "refresh every 15 seconds, until Ctrl-C")
 	fs.BoolVar(&o.noHeaders, "no-headers", false, "omit the header, and the columns that depend on the width")
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o)} {
+	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newQuery(o)} {
 		fs := c.PersistentFlags()
 		fs.BoolVar(&o.strict, "strict", false, "fail if a node is missing, or if history is lost or unwatched")
 		root.AddCommand(c)

@@ -122,6 +122,20 @@ func TestGolden(t *testing.T) {
 		"time that is none":           "top nodes --at soon",
 		"time to come":                "top nodes --at 2026-11-22T10:00",
 		"short time":                  "top nodes --since 10s",
+		"fail on a critical problem":  "problems --fail-on critical -o name",
+		"fail on no problem":          "problems --fail-on warning -n batch",
+		"fail on unchecked problems":  "problems --fail-on warning -n data",
+		"fail on no namespace":        "problems --fail-on warning -n nope",
+		"fail on no severity":         "problems --fail-on info",
+		"nodes in a range":            "top nodes --at 03:00-03:12 -o csv",
+		"names of pods":               "top pods -A --search CART -o name",
+		"names of Deployments":        "top deploy -n shop -o name",
+		"no StatefulSets":             "top sts -n shop",
+		"workload with its namespace": "workload shop/cart -o name",
+		"workload after its kind":     "workload deploy cart -n shop -o name",
+		"two workloads":               "workload deploy/cart deploy/till",
+		"request timeout":             "top nodes --request-timeout 30 -o name",
+		"no request timeout":          "top nodes --request-timeout soon",
 		"no name":                     "node",
 		"address that is none":        "top nodes --server localhost",
 	}
@@ -160,7 +174,7 @@ func TestColoursOnTerminalsOnly(t *testing.T) {
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		o := &options{out: &out, err: &out, watch: true, connection: connection{server: "http://aggregator"}}
+		o := &options{out: &out, err: &out, watch: true, now: time.Now, connection: connection{server: "http://aggregator"}}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*watchEvery+time.Second)
 		defer cancel()
 		asked := 0
@@ -180,7 +194,7 @@ func TestWatch(t *testing.T) {
 func TestWatchRedrawsInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		o := &options{out: &out, err: &out, watch: true, terminal: func() (int, int) { return 80, 5 }, connection: connection{server: "http://aggregator"}}
+		o := &options{out: &out, err: &out, watch: true, now: time.Now, terminal: func() (int, int) { return 80, 5 }, connection: connection{server: "http://aggregator"}}
 		ctx, cancel := context.WithTimeout(t.Context(), watchEvery+time.Second)
 		defer cancel()
 		_ = o.show(ctx, func(context.Context, *client.Client) (report, error) {

@@ -46,6 +46,8 @@ type connection struct {
 	home       string
 	kubeconfig clientcmd.ClientConfigLoadingRules
 	overrides  clientcmd.ConfigOverrides
+	// requestTimeout is the flag --request-timeout, or 0 for the default.
+	requestTimeout time.Duration
 }
 
 func (c *connection) addFlags(fs *pflag.FlagSet) {
@@ -54,6 +56,7 @@ func (c *connection) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.overrides.CurrentContext, "context", "", "the kubeconfig context to use")
 	fs.StringVar(&c.overrides.AuthInfo.Impersonate, "as", "", "the user to impersonate")
 	fs.StringVarP(&c.overrides.Context.Namespace, "namespace", "n", "", "the pods' namespace, instead of the context's")
+	fs.StringVar(&c.overrides.Timeout, "request-timeout", "", "the time to wait for each request, such as 10s, instead of about two minutes")
 	fs.StringVar(&c.home, "rollcall-namespace", "rollcall", "the namespace that Rollcall runs in")
 	fs.StringVar(&c.server, "server", "", "connect directly to the aggregator at this URL, such as http://127.0.0.1:8000")
 	fs.StringVar(&c.debugServer, "debug-server", "", "with --server: the URL of the aggregator's debug pages, for the why command")
@@ -68,6 +71,11 @@ func (c *connection) validate() error {
 	}
 	if c.debugServer != "" && c.server == "" {
 		return errors.New("--debug-server needs --server")
+	}
+	var err error
+	c.requestTimeout, err = clientcmd.ParseTimeout(cmp.Or(c.overrides.Timeout, "0"))
+	if err != nil || c.requestTimeout < 0 {
+		return fmt.Errorf("--request-timeout %s is not a duration such as 10s", c.overrides.Timeout)
 	}
 	return nil
 }
@@ -90,7 +98,7 @@ func (c *connection) namespace() (string, error) {
 func (c *connection) open(ctx context.Context) (_ *client.Client, stop func(), err error) {
 	// Use no HTTP proxy, which cannot reach this machine's loopback ports.
 	transport := &http.Transport{}
-	opened := &client.Client{HTTP: &http.Client{Transport: transport, Timeout: timeout}, API: c.server, Debug: c.debugServer}
+	opened := &client.Client{HTTP: &http.Client{Transport: transport, Timeout: cmp.Or(c.requestTimeout, timeout)}, API: c.server, Debug: c.debugServer}
 	if c.server != "" {
 		transport.Proxy = http.ProxyFromEnvironment
 		return opened, transport.CloseIdleConnections, nil

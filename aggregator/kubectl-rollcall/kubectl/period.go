@@ -1,12 +1,14 @@
 package kubectl
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
@@ -22,31 +24,63 @@ type period struct {
 	at    string
 	// end is the end of the range. Zero means now.
 	end time.Time
+	// isRange is set if --at has both ends of the period.
+	isRange bool
+	flags   *pflag.FlagSet // nil unless the period is that of the command line
 }
 
 func (p *period) addFlags(c *cobra.Command, since time.Duration) {
 	fs := c.Flags()
 	fs.SortFlags = false
+	p.flags = fs
 	timetext.DurationVar(fs, &p.since, "since", since, "the length of the period, such as 30m, 4h or 1d")
-	fs.StringVar(&p.at, "at", "", "the end of the period instead of now, such as 03:12, 2026-11-21 03:12:30 or 2h ago")
+	fs.StringVar(&p.at, "at", "", "the end of the period instead of now, such as 03:12, 2026-11-21 03:12:30 or 2h ago; or both ends, such as 03:00-04:00")
 }
 
 // parse checks the flags.
-func (p *period) parse(now time.Time) (err error) {
+func (p *period) parse(now time.Time) error {
+	if p.at != "" {
+		if err := p.parseAt(now); err != nil {
+			return err
+		}
+	}
+	if p.since < time.Minute && p.isRange {
+		return fmt.Errorf("--at %s is too short: the minimum is 1m", p.at)
+	}
 	if p.since < time.Minute {
 		return fmt.Errorf("--since %v is too short: the minimum is 1m", p.since)
 	}
-	if p.at == "" {
-		return nil
+	return nil
+}
+
+// parseAt parses the flag --at. A range that has begun may end in the future, and then ends now.
+func (p *period) parseAt(now time.Time) error {
+	start, end, err := timetext.ParsePeriod(p.at, now)
+	p.isRange = !errors.Is(err, timetext.ErrNoPeriod)
+	if !p.isRange {
+		end, err = timetext.ParseTime(p.at, now)
+		start = end
 	}
-	if p.end, err = timetext.ParseTime(p.at, now); err != nil {
+	switch {
+	case err != nil:
 		return fmt.Errorf("--at: %w", err)
-	}
-	if p.end.After(now) {
+	case start.After(now):
 		return fmt.Errorf("--at %s is in the future", p.at)
+	case p.isRange && p.flags.Changed("since"):
+		return errors.New("--since cannot be combined with an --at that has both ends")
+	}
+	if end.After(now) {
+		end = now
+	}
+	p.end = end
+	if p.isRange {
+		p.since = end.Sub(start).Round(time.Second)
 	}
 	return nil
 }
+
+// hasLength reports whether the command line sets the length of the period.
+func (p *period) hasLength() bool { return p.isRange || p.flags.Changed("since") }
 
 // until returns the end of the period, in the zone of now.
 func (p period) until(now time.Time) time.Time {

@@ -3,6 +3,7 @@ package kubectl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -20,26 +21,56 @@ import (
 // newProblems returns the command that lists what is wrong now.
 func newProblems(o *options) *cobra.Command {
 	var all bool
+	var failOn string
 	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops,\n" +
 			"workloads without a ready pod, failing requests and autoscalers, OOM kills,\n" +
-			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.",
+			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.\n\n" +
+			"With --fail-on, the exit status is 2 if there is such a problem. It is 1 if none\nwas found, but nodes are missing or the main checks could not run.",
 		RunE: func(c *cobra.Command, _ []string) error {
-			namespace := o.selectedNamespace(all)
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				resp, err := c.Get(ctx, below("problem", namespace), url.Values{})
-				if err != nil {
-					return nil, err
-				}
-				covered := coverage{current: resp.Coverage}
-				return &problemReport{
-					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, NoPods: resp.NoPods, Alerting: resp.Alerting,
-					verdict: covered.verdict(), coverage: covered, namespace: namespace, now: o.now(),
-				}, nil
+			if failOn != "" && o.watch {
+				return errors.New("--fail-on cannot be combined with --watch")
+			}
+			if err := oneOf("fail-on", cmp.Or(failOn, failingSeverities[0]), failingSeverities); err != nil {
+				return err
+			}
+			var found *problemReport
+			err := o.show(c.Context(), func(ctx context.Context, c *client.Client) (_ report, err error) {
+				found, err = readProblems(ctx, c, o.selectedNamespace(all), o.now())
+				return found, err
 			})
+			if err != nil || failOn == "" {
+				return err
+			}
+			return found.check(problems.Severity(failOn))
 		}}
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster, as without -n")
+	c.Flags().StringVar(&failOn, "fail-on", "", "fail if a problem has at least this severity: critical or warning")
+	complete(c, "fail-on", cobra.FixedCompletions(failingSeverities, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// failingSeverities are the values of --fail-on.
+var failingSeverities = []string{string(problems.Critical), string(problems.Warning)}
+
+// exitProblems is the exit status of a [problemsError].
+const exitProblems = 2
+
+// A problemsError reports that --fail-on has found a problem.
+type problemsError string
+
+func (e problemsError) Error() string { return string(e) }
+
+func readProblems(ctx context.Context, c *client.Client, namespace string, now time.Time) (*problemReport, error) {
+	resp, err := c.Get(ctx, below("problem", namespace), url.Values{})
+	if err != nil {
+		return nil, err
+	}
+	covered := coverage{current: resp.Coverage}
+	return &problemReport{
+		Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, NoPods: resp.NoPods, Alerting: resp.Alerting,
+		verdict: covered.verdict(), coverage: covered, namespace: namespace, now: now,
+	}, nil
 }
 
 // A problemReport lists the worst problems. Its fields are those of [problems.List].
@@ -54,6 +85,28 @@ type problemReport struct {
 	coverage  coverage
 	namespace string
 	now       time.Time
+}
+
+// check returns an error unless the report shows that no problem has at least a severity.
+func (r *problemReport) check(least problems.Severity) error {
+	fails := func(p problems.Problem) bool { return p.Severity == problems.Critical || p.Severity == least }
+	switch {
+	case slices.ContainsFunc(r.Problems, fails): // The worst problems are always listed.
+		return problemsError("there is a problem of at least the severity " + string(least))
+	case r.NoPods:
+		return errors.New("nothing was checked")
+	case !r.Complete || slices.ContainsFunc(r.Unchecked, isMainCheck):
+		return errors.New("the check is incomplete, so there may be such a problem")
+	}
+	return nil
+}
+
+// names implements [namer].
+func (r *problemReport) names() (names []string) {
+	for _, p := range r.Problems {
+		names = append(names, objectName(p.Kind, p.Name))
+	}
+	return names
 }
 
 func (r *problemReport) tables() []table {

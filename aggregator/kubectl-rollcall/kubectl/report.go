@@ -3,6 +3,7 @@ package kubectl
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -17,7 +18,7 @@ import (
 )
 
 // formats are the values of --output. The default is a table.
-var formats = []string{"wide", "json", "yaml", "csv", "patch"}
+var formats = []string{"wide", "json", "yaml", "csv", "name", "patch"}
 
 // A report is the output of a command. For JSON and YAML, the value itself is marshalled.
 type report interface {
@@ -27,6 +28,12 @@ type report interface {
 	records() [][]string
 	// remarks returns notes for standard error, such as which data is missing.
 	remarks() []string
+}
+
+// A namer is a report that lists objects, for -o name.
+type namer interface {
+	// names returns the [objectName] of each row.
+	names() []string
 }
 
 // A remarked is a report with a remark before its own.
@@ -88,6 +95,8 @@ func (o *options) write(r report) (err error) {
 		}
 	case "patch":
 		text, err = r.(*revisions).patch() // validate admits no other report
+	case "name":
+		text, err = formatNames(r)
 	case "csv":
 		records := r.records()
 		if o.noHeaders {
@@ -108,6 +117,22 @@ func (o *options) write(r report) (err error) {
 		_, err = o.out.Write(text)
 	}
 	return err
+}
+
+// formatNames returns a line for each distinct object of a report.
+func formatNames(r report) (text []byte, _ error) {
+	listed, ok := r.(namer)
+	if !ok {
+		return nil, errors.New("-o name applies only to top, workloads and problems")
+	}
+	seen := map[string]bool{"": true}
+	for _, name := range listed.names() {
+		if !seen[name] {
+			seen[name] = true
+			text = fmt.Appendln(text, printable(name))
+		}
+	}
+	return text, nil
 }
 
 // tableLines returns the tables of a report, with an empty line between them.
@@ -136,6 +161,7 @@ func (o *options) tableLines(r report) (lines []string) {
 // remarkLines wraps remarks for a terminal. Elsewhere, each is one line.
 func (o *options) remarkLines(remarks []string) (lines []string) {
 	for _, remark := range remarks {
+		remark = inZone(remark, o.now().Location())
 		parts := []string{printable(remark)}
 		if o.terminal != nil {
 			width, _ := o.terminal()
@@ -146,6 +172,20 @@ func (o *options) remarkLines(remarks []string) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// utcTime matches a time in a message of the aggregator.
+var utcTime = regexp.MustCompile(`\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
+
+// inZone writes the times in a message of the aggregator as the plugin writes its own.
+func inZone(message string, zone *time.Location) string {
+	return utcTime.ReplaceAllStringFunc(message, func(text string) string {
+		at, err := time.Parse(time.RFC3339, text)
+		if err != nil {
+			return text
+		}
+		return moment(at.Unix(), zone)
+	})
 }
 
 // Escape sequences of terminals.

@@ -7,12 +7,13 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 	"unicode"
 )
 
 func TestNamesStayTextInCSV(t *testing.T) {
 	var out strings.Builder
-	o := &options{output: "csv", out: &out, err: io.Discard}
+	o := &options{output: "csv", out: &out, err: io.Discard, now: time.Now}
 	if err := o.print(&diagnosis{Node: "=1+1", Problems: []string{"@A1"}}); err != nil {
 		t.Fatal(err)
 	}

@@ -3,11 +3,15 @@ package kubectl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -34,6 +38,37 @@ func workloadKinds(ctx context.Context, c *client.Client, namespace, name string
 		}
 	}
 	return kinds, nil
+}
+
+// splitNamespace returns the namespace and the name in NAMESPACE/NAME. It returns any other text with the selected namespace. A
+// prefix that is no built-in kind may be a custom one, so only the existing workloads can tell.
+func (o *options) splitNamespace(ctx context.Context, c *client.Client, selected, text string, p period) (namespace, name string, _ error) {
+	prefix, name, hasPrefix := strings.Cut(text, "/")
+	flag := o.connection.overrides.Context.Namespace
+	mayBeNamespace := len(validation.IsDNS1123Label(prefix)) == 0 && (flag == "" || flag == prefix)
+	if !hasPrefix || !mayBeNamespace || isKnown(parseKind(prefix)) {
+		return selected, text, nil
+	}
+	kinds, err := workloadKinds(ctx, c, selected, name, p)
+	if err != nil && !isForbidden(err) {
+		return "", "", err
+	}
+	if slices.ContainsFunc(kinds, func(kind state.Kind) bool { return strings.EqualFold(string(kind), prefix) }) {
+		return selected, text, nil
+	}
+	kinds, err = workloadKinds(ctx, c, prefix, name, p)
+	if err != nil && !isForbidden(err) {
+		return "", "", err
+	}
+	if len(kinds) == 0 {
+		return selected, text, nil
+	}
+	return prefix, name, nil
+}
+
+func isForbidden(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Status == http.StatusForbidden
 }
 
 // findWorkload returns the path of a workload. Its name needs no kind if it is unique.

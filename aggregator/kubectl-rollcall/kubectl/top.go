@@ -48,14 +48,25 @@ type ranking struct {
 	node, workload            string
 	limit                     uint
 	allNamespaces, containers bool
+	// kind, if not empty, restricts a list of workloads.
+	kind state.Kind
 }
 
 func newTop(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "top", Short: "List nodes, namespaces, workloads or pods by resource usage",
 		Long: "List nodes, namespaces, workloads or pods by resource usage, with the history\nthat kubectl top lacks.",
 		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
-	c.AddCommand(newTopOf(o, top.Nodes, "no"), newTopOf(o, top.Namespaces, "ns"), newTopOf(o, top.Workloads), newTopOf(o, top.Pods, "po"))
+	c.AddCommand(newTopOf(o, top.Nodes, "no"), newTopOf(o, top.Namespaces, "ns"), newTopOf(o, top.Workloads, workloadKindNames()...), newTopOf(o, top.Pods, "po"))
 	return c
+}
+
+// workloadKindNames returns the names that kubectl accepts for the built-in kinds of workloads.
+func workloadKindNames() (names []string) {
+	for _, short := range []string{"deploy", "sts", "ds", "cj", "job"} {
+		long := strings.ToLower(string(shortKinds[short]))
+		names = append(names, short, long, long+"s")
+	}
+	return slices.Compact(names)
 }
 
 func singular(of top.Level) string { return strings.TrimSuffix(string(of), "s") }
@@ -70,6 +81,10 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 			}
 			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
 				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
+			}
+			r.search = strings.ToLower(r.search) // Kubernetes has only such names.
+			if slices.Contains(workloadKindNames(), c.CalledAs()) {
+				r.kind = parseKind(c.CalledAs())
 			}
 			if err := r.parseNames(of, names); err != nil {
 				return err
@@ -176,6 +191,10 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 	if r.containers {
 		level = top.Containers
 	}
+	if r.kind != "" { // The best items may be of other kinds.
+		q.Set("limit", "0")
+		where = "the kind " + string(r.kind) + " in " + where
+	}
 	list, err := r.rank(ctx, c, level, r.period, parseOrder(r.sort), q)
 	if err != nil {
 		return nil, err
@@ -186,9 +205,12 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 			return nil, err
 		}
 		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !strings.Contains(e.Name, r.search) })
-		if r.limit > 0 { // A node that was added as lost may only be beyond the limit.
-			list.Items = list.Items[:min(len(list.Items), int(r.limit))]
-		}
+	}
+	if r.kind != "" {
+		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return e.Kind != r.kind })
+	}
+	if r.limit > 0 { // It may also omit a node that was added as lost.
+		list.Items = list.Items[:min(len(list.Items), int(r.limit))]
 	}
 	if err := list.keep(singular(of), names); err != nil {
 		return nil, err

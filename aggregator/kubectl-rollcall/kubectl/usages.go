@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // usages is a report of the usage of entities.
@@ -39,6 +40,15 @@ type usages struct {
 	namespaces bool
 	// searched is true if the user looks for names, which may be gone.
 	searched bool
+}
+
+// names implements [namer].
+func (u *usages) names() (names []string) {
+	kind := map[top.Level]string{top.Nodes: "node", top.Namespaces: "namespace", top.Pods: "pod", top.Containers: "pod"}[u.of]
+	for _, e := range u.Items {
+		names = append(names, objectName(cmp.Or(state.Kind(kind), e.Kind), cmp.Or(e.Pod, e.Name)))
+	}
+	return names
 }
 
 // cover sets the report's coverage.

@@ -31,7 +31,7 @@ func newWorkloads(o *options) *cobra.Command {
 	var p period
 	var sort, by string
 	var all, lowerLimits, byRevision bool
-	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(1),
+	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(2),
 		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets\n" +
 			"and so on with their usage. For 95 % of the samples, a pod used at most P95.\n" +
 			"NEW CPU and NEW MEM are the recommended requests. If the retention is longer\n" +
@@ -43,6 +43,12 @@ func newWorkloads(o *options) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if err := cmp.Or(oneOf("sort", sort, workloadSorts), p.parse(o.now())); err != nil {
 				return err
+			}
+			if len(args) == 2 { // KIND NAME, as in kubectl get
+				if strings.Contains(args[0]+args[1], "/") {
+					return errors.New("name one workload, as in deployment/cart")
+				}
+				args = []string{args[0] + "/" + args[1]}
 			}
 			if (by != "" || byRevision) && len(args) == 0 {
 				return errors.New("--by and --revisions need the name of a workload")
@@ -59,7 +65,7 @@ func newWorkloads(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			explicit := c.Flags().Changed("since")
+			explicit := p.hasLength()
 			return o.showPeriod(c.Context(), &p, func(ctx context.Context, c *client.Client) (_ report, err error) {
 				var remark string
 				if !explicit && by != "" { // The window of the rates grows with the period.
@@ -72,6 +78,10 @@ func newWorkloads(o *options) *cobra.Command {
 				}
 				path := below("workload", namespace)
 				if len(args) > 0 {
+					namespace, args[0], err = o.splitNamespace(ctx, c, namespace, args[0], p)
+					if err != nil {
+						return nil, err
+					}
 					if path, err = findWorkload(ctx, c, namespace, args[0], p); err != nil {
 						return nil, err
 					}
@@ -143,6 +153,14 @@ type workloads struct {
 	now       time.Time
 	// periodRemark explains why the period may be shorter than the retention.
 	periodRemark string
+}
+
+// names implements [namer].
+func (r *workloads) names() (names []string) {
+	for _, w := range r.Items {
+		names = append(names, objectName(state.Kind(w.Kind), w.Name))
+	}
+	return names
 }
 
 // order sorts the items by the unused requests of all their pods, largest first.

@@ -86,28 +86,26 @@ type Sample struct {
 // Query evaluates an instant PromQL query at a time, or now if that is zero. The warnings describe
 // what the result lacks.
 func (c *Client) Query(ctx context.Context, query string, at time.Time) (result []Sample, warnings []string, err error) {
-	type vector struct {
-		Result []struct {
-			Metric map[string]string
-			Value  [2]json.RawMessage // the time, and the value as a string
-		}
-	}
 	parameters := url.Values{"query": {query}}
 	if !at.IsZero() {
 		parameters.Set("time", strconv.FormatInt(at.Unix(), 10))
 	}
-	data, warnings, err := Prometheus[vector](ctx, c, "query", parameters)
+	response, err := c.PromQL(ctx, "query", parameters)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, series := range data.Result {
-		value, err := strconv.ParseFloat(strings.Trim(string(series.Value[1]), `"`), 64)
+	all, err := response.Series()
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, series := range all {
+		value, err := series.Points[0].Float()
 		if err != nil {
 			return nil, nil, fmt.Errorf("read the result of a PromQL query: %w", err)
 		}
-		result = append(result, Sample{series.Metric, value})
+		result = append(result, Sample{series.Labels, value})
 	}
-	return result, warnings, nil
+	return result, response.Warnings, nil
 }
 
 // Labels evaluates an instant PromQL query, and returns the labels of each resulting series. It

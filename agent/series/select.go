@@ -71,7 +71,7 @@ func (r *reader) newPass(start, end int64, f block.Filter) *pass {
 	return &pass{reader: r, start: start, end: end, filter: block.Scanner{Filter: f}, series: map[labels.Labels]*gathered{}, maxInitial: math.MaxInt}
 }
 
-// next returns the pass for the series after those of p. It takes as many series from its first block as will fit in
+// next returns the pass for the series after p's series. It takes as many series from its first block as will fit in
 // the end, if they are like the series of p. It would otherwise gather far more, only to drop them again.
 func (p *pass) next() *pass {
 	next := p.newPass(p.start, p.end, block.Filter{Matchers: p.filter.Matchers, From: *p.filter.Until})

@@ -2,7 +2,7 @@ package chunk
 
 import "bytes"
 
-// OwnColumns is the set of the columns of pods themselves. All other columns are those of containers.
+// OwnColumns is the set of the columns of pods themselves. All other columns belong to containers.
 const OwnColumns = AllColumns &^ (1<<ownColumns - 1)
 
 // A packedEntity describes an entity of a chunk by column, without its values.

@@ -16,7 +16,7 @@ type Run struct {
 type RunHead struct {
 	// From is the start of the slot in Unix seconds, and Interval its length in seconds.
 	From, Interval int64
-	// Start is that of a [model.Sample].
+	// Start is when the entity started, in Unix seconds, or 0 if that is unknown.
 	Start int64
 	// Has is the mask of the present columns.
 	Has uint32

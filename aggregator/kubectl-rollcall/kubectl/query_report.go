@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
-// A queryReport is the result of a PromQL query. Its JSON is that of Prometheus' API.
+// A queryReport is the result of a PromQL query. Its JSON has the format of Prometheus' API.
 type queryReport struct {
 	*client.PromQLResult
 

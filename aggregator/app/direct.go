@@ -18,17 +18,15 @@ const standalonePatience = time.Second
 // does nothing.
 func (a *Aggregator) newReader(cfg Config, kube Connection, agents direct.Expected, recorder *changelog.Recorder) *direct.Reader {
 	env := direct.Env{Resolution: cfg.Resolution, Namespaces: cfg.Namespaces, Agents: agents, Patience: settleTime, NodesChanged: kube.NodesChanged}
-	// A standalone aggregator has all history that there is, so no node lacks the time before its start.
-	var historyStart int64
-	if cfg.Standalone {
-		env.Patience = standalonePatience
-		historyStart = time.Now().Unix()
-	}
 	env.Created = func(node string) int64 {
 		if _, o, ok := recorder.Current(state.KindNode, "", node); ok {
-			return max(o.Created, historyStart)
+			return o.Created
 		}
-		return historyStart
+		return 0
+	}
+	if cfg.Standalone {
+		env.Patience = standalonePatience
+		env.HistoryStart = time.Now().Unix()
 	}
 	kubelets := kube.Direct
 	if kubelets == nil {

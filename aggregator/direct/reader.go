@@ -35,9 +35,10 @@ type Env struct {
 	Agents Expected
 	// NodesChanged returns a channel that is closed at the next change of Config.Nodes. It is nil if they never change.
 	NodesChanged func() <-chan struct{}
-	// Created returns when a node was created, or when the history began if that is later. It returns Unix seconds, or 0 if
-	// that is unknown.
+	// Created returns when a node was created, in Unix seconds, or 0 if that is unknown.
 	Created func(node string) int64
+	// HistoryStart, if not 0, is when all history began, in Unix seconds. No node lacks the time before.
+	HistoryStart int64
 	// Patience is how long [Reader.Ready] waits for a kubelet.
 	Patience time.Duration
 }
@@ -230,8 +231,9 @@ func (r *Reader) Known() []string {
 func (n *node) born() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.created == 0 {
+	earliest := max(n.created, n.reader.env.HistoryStart)
+	if earliest == 0 {
 		return 0
 	}
-	return min(n.created+startDelay, max(n.created, n.first))
+	return min(earliest+startDelay, max(earliest, n.first))
 }

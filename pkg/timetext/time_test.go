@@ -116,30 +116,38 @@ func TestParseRange(t *testing.T) {
 
 func TestParsePeriod(t *testing.T) {
 	for text, want := range map[string]string{
-		"09:00-10:00":                   "12-26 09:00 to 12-26 10:00",
-		"23:30-0:30":                    "12-25 23:30 to 12-26 00:30",
-		"Dec 20 09:00-10:00":            "12-20 09:00 to 12-20 10:00",
-		"yesterday 9:00 pm-10:00 pm":    "12-25 21:00 to 12-25 22:00",
-		"2026-12-20 09:00 to 10:00":     "12-20 09:00 to 12-20 10:00",
-		"2026-12-20 14:00-15:00":        "12-20 14:00 to 12-20 15:00",
-		"2026-12-20 06:00 to 20:00":     "12-20 06:00 to 12-20 20:00",
-		"2026-12-20 – 2026-12-22":       "12-20 00:00 to 12-22 00:00",
-		"-2h..-1h":                      "12-26 09:00 to 12-26 10:00",
-		"10:00-now":                     "12-26 10:00 to 12-26 11:00",
-		"2026-12-20 09:00-10:00":        `"2026-12-20 09:00 to 10:00" for a period, or "2026-12-20T09:00-10:00" for a time`,
-		"2026-12-20 23:00:30-05:00":     "ambiguous",
-		"04:00-03:00":                   "does not end after its start",
-		"01:00 to 02:00 to 03:00":       "more than a start and an end",
-		"03:00 to soon":                 "not a time",
-		"2026-12-20 09:00-05:00":        ErrNoPeriod.Error(),
-		"2026-12-20T09:00-10:00":        ErrNoPeriod.Error(),
-		"2026-12-25 03:12:30 -0500 EST": ErrNoPeriod.Error(),
-		"2026-12-25 03:12:30.123-05:00": ErrNoPeriod.Error(),
-		"2026-12-25":                    ErrNoPeriod.Error(),
-		"now-2h":                        ErrNoPeriod.Error(),
+		"09:00-10:00":                    "12-26 09:00 to 12-26 10:00",
+		"23:30-0:30":                     "12-25 23:30 to 12-26 00:30",
+		"Dec 20 09:00-10:15":             "12-20 09:00 to 12-20 10:15",
+		"yesterday 9:00 pm-10:00 pm":     "12-25 21:00 to 12-25 22:00",
+		"yesterday 18:00 to today 08:00": "12-25 18:00 to 12-26 08:00",
+		"03:00-04:00 UTC":                "12-26 04:00 to 12-26 05:00",
+		"2026-12-20 09:00 to 10:00":      "12-20 09:00 to 12-20 10:00",
+		"2026-12-20 14:00-15:00":         "12-20 14:00 to 12-20 15:00",
+		"2026-12-20 06:00 to 20:00":      "12-20 06:00 to 12-20 20:00",
+		"2026-12-20 – 2026-12-22":        "12-20 00:00 to 12-22 00:00",
+		"-2h..-1h":                       "12-26 09:00 to 12-26 10:00",
+		"10:00-now":                      "12-26 10:00 to 12-26 11:00",
+		"2026-12-20 09:00-10:00":         `"2026-12-20 09:00 to 10:00" for a period, or "2026-12-20T09:00:00-10:00" for a time`,
+		"Dec 20 09:00-10:00":             "ambiguous",
+		"yesterday 23:00-05:00":          "ambiguous",
+		"9:00-10:00 pm":                  "write it at both ends",
+		"04:00-03:00":                    "add its date",
+		"-1h to -2h":                     "is not after",
+		"01:00 to 02:00 to 03:00":        "more than a start and an end",
+		"03:00 to soon":                  "not a time",
+		"2026-12-20 23:00:30-05:00":      ErrNoPeriod.Error(),
+		"2026-12-20 03:00:00-05:00 EST":  ErrNoPeriod.Error(),
+		"yesterday 09:00-05:00":          ErrNoPeriod.Error(),
+		"2026-12-20T09:00-10:00":         ErrNoPeriod.Error(),
+		"2026-12-25 03:12:30 -0500 EST":  ErrNoPeriod.Error(),
+		"2026-12-25 03:12:30.123-05:00":  ErrNoPeriod.Error(),
+		"2026-12-25":                     ErrNoPeriod.Error(),
+		"now-2h":                         ErrNoPeriod.Error(),
 	} {
-		start, end, err := ParsePeriod(text, inBerlin(t, ""))
-		got := start.Format("01-02 15:04 to ") + end.Format("01-02 15:04")
+		now := inBerlin(t, "")
+		start, end, err := ParsePeriod(text, now)
+		got := start.In(now.Location()).Format("01-02 15:04 to ") + end.In(now.Location()).Format("01-02 15:04")
 		if err != nil {
 			got = err.Error()
 		}

@@ -105,7 +105,7 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 	case o.watch && errors.Is(err, context.Canceled):
 		return 0 // Ctrl-C is the normal way to end --watch
 	}
-	message := inZone(o.connection.explain(err).Error(), o.now().Location())
+	message := o.connection.explain(err).Error()
 	if !strings.HasPrefix(message, "unknown command") { // cobra puts its suggestions on lines of their own
 		message = printable(message)
 	}

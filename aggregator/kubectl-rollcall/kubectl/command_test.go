@@ -136,6 +136,7 @@ func TestGolden(t *testing.T) {
 		"two workloads":               "workload deploy/cart deploy/till",
 		"request timeout":             "top nodes --request-timeout 30 -o name",
 		"no request timeout":          "top nodes --request-timeout soon",
+		"volumes in a range":          "volumes --at 03:00-04:00",
 		"no name":                     "node",
 		"address that is none":        "top nodes --server localhost",
 	}

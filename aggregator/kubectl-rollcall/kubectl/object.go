@@ -25,14 +25,6 @@ func reference(kind state.Kind, name string) string {
 	return strings.TrimPrefix(strings.ToLower(string(kind))+"/"+name, "/")
 }
 
-// objectName returns KIND/NAME for kubectl, or "" if the kind or the name is unknown.
-func objectName(kind state.Kind, name string) string {
-	if kind == "" || name == "" {
-		return ""
-	}
-	return strings.ToLower(string(kind)) + "/" + name
-}
-
 // parseKind returns the kind for a name that kubectl accepts, such as deploy or deployments.apps.
 // It leaves other kinds as they are, because the API ignores their case.
 func parseKind(text string) state.Kind {

@@ -26,7 +26,7 @@ type period struct {
 	end time.Time
 	// isRange is set if --at has both ends of the period.
 	isRange bool
-	flags   *pflag.FlagSet // nil unless the period is that of the command line
+	flags   *pflag.FlagSet // nil if there is no flag --since
 }
 
 func (p *period) addFlags(c *cobra.Command, since time.Duration) {
@@ -66,6 +66,8 @@ func (p *period) parseAt(now time.Time) error {
 		return fmt.Errorf("--at: %w", err)
 	case start.After(now):
 		return fmt.Errorf("--at %s is in the future", p.at)
+	case p.isRange && p.flags == nil:
+		return fmt.Errorf("--at %s: this command takes one time", p.at)
 	case p.isRange && p.flags.Changed("since"):
 		return errors.New("--since cannot be combined with an --at that has both ends")
 	}
@@ -103,9 +105,9 @@ func (p period) text(now time.Time) string {
 	return "between " + end.Add(-p.since).Format(time.DateTime) + " and " + end.Format(time.DateTime)
 }
 
-// extended returns a period with the same start that ends later, but not after now.
+// extended returns a period with the same start that ends later, but not after now. A range stays as it is.
 func (p period) extended(by time.Duration, now time.Time) period {
-	if p.end.IsZero() {
+	if p.end.IsZero() || p.isRange {
 		return p
 	}
 	by = min(by, now.Sub(p.end))

@@ -26,10 +26,13 @@ func newProblems(o *options) *cobra.Command {
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops,\n" +
 			"workloads without a ready pod, failing requests and autoscalers, OOM kills,\n" +
 			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.\n\n" +
-			"With --fail-on, the exit status is 2 if there is such a problem. It is 1 if none\nwas found, but nodes are missing or the main checks could not run.",
+			"With --fail-on, the exit status is 2 if there is such a problem. It is 1 if none\nwas found, but nodes are missing or a check other than throttling is incomplete.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if failOn != "" && o.watch {
 				return errors.New("--fail-on cannot be combined with --watch")
+			}
+			if failOn != "" {
+				o.strict = false // The check is strict too, but a problem takes precedence.
 			}
 			if err := oneOf("fail-on", cmp.Or(failOn, failingSeverities[0]), failingSeverities); err != nil {
 				return err
@@ -95,18 +98,35 @@ func (r *problemReport) check(least problems.Severity) error {
 		return problemsError("there is a problem of at least the severity " + string(least))
 	case r.NoPods:
 		return errors.New("nothing was checked")
-	case !r.Complete || slices.ContainsFunc(r.Unchecked, isMainCheck):
+	case !r.Complete || r.hasUnchecked(least):
 		return errors.New("the check is incomplete, so there may be such a problem")
 	}
 	return nil
 }
 
-// names implements [namer].
-func (r *problemReport) names() (names []string) {
-	for _, p := range r.Problems {
-		names = append(names, objectName(p.Kind, p.Name))
+// neverCritical lists the types whose problems are only warnings.
+var neverCritical = []problems.Type{
+	problems.BadRollout, problems.OOMKill, problems.Pending, problems.AutoscalerFailing, problems.AutoscalerAtMaximum, problems.NearMemoryLimit,
+	problems.MemoryLeak, problems.Throttled, problems.NodeHot, problems.Retention,
+}
+
+// hasUnchecked reports whether a check that can find a problem of at least a severity is incomplete. Throttling does not
+// count, because its source is off by default.
+func (r *problemReport) hasUnchecked(least problems.Severity) bool {
+	ignored := []problems.Type{problems.Throttled}
+	if least == problems.Critical {
+		ignored = neverCritical
 	}
-	return names
+	counts := func(t problems.Type) bool { return !slices.Contains(ignored, t) }
+	return slices.ContainsFunc(r.Unchecked, func(u problems.Unchecked) bool { return slices.ContainsFunc(u.Types, counts) })
+}
+
+// objects implements [objectList].
+func (r *problemReport) objects() (all []namedObject) {
+	for _, p := range r.Problems {
+		all = append(all, namedObject{p.Kind, p.Namespace, p.Name})
+	}
+	return all
 }
 
 func (r *problemReport) tables() []table {

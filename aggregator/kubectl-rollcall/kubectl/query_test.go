@@ -31,7 +31,7 @@ func promQLServer(t *testing.T, requests *strings.Builder) string {
 		if r.FormValue("query") == "broken" {
 			w.WriteHeader(http.StatusBadRequest)
 		}
-		fmt.Fprintf(w, "{%s}", results[r.FormValue("query")])
+		fmt.Fprintf(w, `{"status":"success",%s}`, results[r.FormValue("query")])
 	}))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -60,5 +60,12 @@ func TestWarningsAreInTheUsersZone(t *testing.T) {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}
+	}
+}
+
+func TestQuotedTimesStay(t *testing.T) {
+	const remark = `at="2026-11-21T09:00:00Z" since 2026-11-21T09:00:00Z`
+	if got, want := inZone(remark, time.UTC), `at="2026-11-21T09:00:00Z" since 2026-11-21 09:00:00`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

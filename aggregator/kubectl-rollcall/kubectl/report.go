@@ -3,7 +3,6 @@ package kubectl
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -28,12 +27,6 @@ type report interface {
 	records() [][]string
 	// remarks returns notes for standard error, such as which data is missing.
 	remarks() []string
-}
-
-// A namer is a report that lists objects, for -o name.
-type namer interface {
-	// names returns the [objectName] of each row.
-	names() []string
 }
 
 // A remarked is a report with a remark before its own.
@@ -96,7 +89,7 @@ func (o *options) write(r report) (err error) {
 	case "patch":
 		text, err = r.(*revisions).patch() // validate admits no other report
 	case "name":
-		text, err = formatNames(r)
+		return o.writeNames(r)
 	case "csv":
 		records := r.records()
 		if o.noHeaders {
@@ -117,22 +110,6 @@ func (o *options) write(r report) (err error) {
 		_, err = o.out.Write(text)
 	}
 	return err
-}
-
-// formatNames returns a line for each distinct object of a report.
-func formatNames(r report) (text []byte, _ error) {
-	listed, ok := r.(namer)
-	if !ok {
-		return nil, errors.New("-o name applies only to top, workloads and problems")
-	}
-	seen := map[string]bool{"": true}
-	for _, name := range listed.names() {
-		if !seen[name] {
-			seen[name] = true
-			text = fmt.Appendln(text, printable(name))
-		}
-	}
-	return text, nil
 }
 
 // tableLines returns the tables of a report, with an empty line between them.
@@ -172,20 +149,6 @@ func (o *options) remarkLines(remarks []string) (lines []string) {
 		}
 	}
 	return lines
-}
-
-// utcTime matches a time in a message of the aggregator.
-var utcTime = regexp.MustCompile(`\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
-
-// inZone writes the times in a message of the aggregator as the plugin writes its own.
-func inZone(message string, zone *time.Location) string {
-	return utcTime.ReplaceAllStringFunc(message, func(text string) string {
-		at, err := time.Parse(time.RFC3339, text)
-		if err != nil {
-			return text
-		}
-		return moment(at.Unix(), zone)
-	})
 }
 
 // Escape sequences of terminals.

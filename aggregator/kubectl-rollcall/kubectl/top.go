@@ -82,7 +82,9 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
 				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
 			}
-			r.search = strings.ToLower(r.search) // Kubernetes has only such names.
+			if of != top.Workloads { // Only an owner's name can have capitals.
+				r.search = strings.ToLower(r.search)
+			}
 			if slices.Contains(workloadKindNames(), c.CalledAs()) {
 				r.kind = parseKind(c.CalledAs())
 			}

@@ -62,6 +62,7 @@ func newTry(o *options) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("no cluster configured: %w; set --kubeconfig and --context as for kubectl", err)
 			}
+			config.Timeout = 0 // --request-timeout would end the watches.
 			return o.try(c.Context(), trial.Config{Cluster: config, Selector: nodes, Version: c.Root().Version}, port)
 		}}
 	addPort(c, &port)

@@ -42,13 +42,15 @@ type usages struct {
 	searched bool
 }
 
-// names implements [namer].
-func (u *usages) names() (names []string) {
-	kind := map[top.Level]string{top.Nodes: "node", top.Namespaces: "namespace", top.Pods: "pod", top.Containers: "pod"}[u.of]
-	for _, e := range u.Items {
-		names = append(names, objectName(cmp.Or(state.Kind(kind), e.Kind), cmp.Or(e.Pod, e.Name)))
+// objects implements [objectList].
+func (u *usages) objects() (all []namedObject) {
+	kinds := map[top.Level]state.Kind{
+		top.Nodes: state.KindNode, top.Namespaces: state.KindNamespace, top.Pods: state.KindPod, top.Containers: state.KindPod,
 	}
-	return names
+	for _, e := range u.Items {
+		all = append(all, namedObject{cmp.Or(kinds[u.of], e.Kind), e.Namespace, cmp.Or(e.Pod, e.Name)})
+	}
+	return all
 }
 
 // cover sets the report's coverage.

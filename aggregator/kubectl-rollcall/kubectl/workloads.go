@@ -76,13 +76,16 @@ func newWorkloads(o *options) *cobra.Command {
 						return nil, err
 					}
 				}
+				namespace := namespace // With --watch, each refresh resolves the name again.
 				path := below("workload", namespace)
 				if len(args) > 0 {
-					namespace, args[0], err = o.splitNamespace(ctx, c, namespace, args[0], p)
+					var name string
+					namespace, name, err = o.splitNamespace(ctx, c, namespace, args[0], p)
 					if err != nil {
 						return nil, err
 					}
-					if path, err = findWorkload(ctx, c, namespace, args[0], p); err != nil {
+					path, err = findWorkload(ctx, c, namespace, name, p)
+					if err != nil {
 						return nil, err
 					}
 				}
@@ -155,12 +158,12 @@ type workloads struct {
 	periodRemark string
 }
 
-// names implements [namer].
-func (r *workloads) names() (names []string) {
+// objects implements [objectList].
+func (r *workloads) objects() (all []namedObject) {
 	for _, w := range r.Items {
-		names = append(names, objectName(state.Kind(w.Kind), w.Name))
+		all = append(all, namedObject{state.Kind(w.Kind), w.Namespace, w.Name})
 	}
-	return names
+	return all
 }
 
 // order sorts the items by the unused requests of all their pods, largest first.

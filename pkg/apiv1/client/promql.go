@@ -11,7 +11,8 @@ import (
 
 // A PromQLResult is the response to a PromQL query, in Prometheus' format.
 type PromQLResult struct {
-	Data struct {
+	Status string `json:"status"`
+	Data   struct {
 		// ResultType is vector, matrix, scalar or string.
 		ResultType string          `json:"resultType"`
 		Result     json.RawMessage `json:"result"`

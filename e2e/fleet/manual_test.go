@@ -80,6 +80,8 @@ func demoExamples(page string) []example {
 		for line := range strings.Lines(block) {
 			command, prompt := strings.CutPrefix(line, "$ ")
 			switch {
+			case strings.HasPrefix(command, "kubectl rollcall autoscalers"): // It reads them from an API server.
+				prompted = false
 			case strings.HasPrefix(command, "curl "), strings.HasPrefix(command, "kubectl rollcall "):
 				examples = append(examples, example{command: strings.TrimSpace(command)})
 				prompted = prompt

@@ -1,6 +1,7 @@
 // @ts-check
-// Tables that can be sorted and filtered, and that show more rows on request.
+// Tables that can be sorted, filtered and exported, and that show more rows on request.
 import { full } from './api.js';
+import { csvButton, saveCSV } from './csv.js';
 import { h, replace } from './dom.js';
 import { highest } from './history.js';
 import { here, keepOption } from './state.js';
@@ -15,6 +16,11 @@ import { brief, percent, withUnit } from './units.js';
  * @property {(row: Row) => Child} cell
  * @property {boolean} [number]
  * @property {string} [class]
+ */
+
+/**
+ * @template Row
+ * @typedef {import('./csv.js').Format<Row>} Format
  */
 
 /** A table with more rows than this has a filter. */
@@ -34,6 +40,13 @@ export class Table {
   note = '';
   heading = h('h2', { hidden: true });
   body = h('div');
+  /** The skip button moves the focus here. */
+  end = h('div', { tabindex: -1, class: 'end' });
+  skip = h(
+    'button',
+    { type: 'button', class: 'skip', hidden: true, onclick: () => this.end.focus() },
+    'Skip the table',
+  );
 
   /**
    * @param {object} config
@@ -48,8 +61,20 @@ export class Table {
    *   the value of the first column.
    * @param {() => void} [config.ordered] Is called when the user changes the order.
    * @param {() => void} [config.filtered] Is called when the user changes the filter.
+   * @param {Format<Row>} [config.csv] The exported file. The default has the table's columns.
    */
-  constructor({ title, columns = [], sort, descending = true, option = 'sort', some = 10, text, ordered, filtered }) {
+  constructor(config) {
+    const {
+      title,
+      columns = [],
+      sort,
+      descending = true,
+      option = 'sort',
+      some = 10,
+      text,
+      ordered,
+      filtered,
+    } = config;
     /** @type {Record<string, string | undefined>} */
     const options = here().options;
     const kept = option && options[option];
@@ -61,6 +86,9 @@ export class Table {
     this.some = some;
     this.text = text;
     this.ordered = ordered;
+    this.csv = config.csv;
+    this.download = csvButton(title.toLowerCase() || 'table', () => this.save());
+    this.download.hidden = true;
 
     const filterOption = option === 'sort' ? 'filter' : option && `filter-${option}`;
     this.field = h('input', {
@@ -78,7 +106,8 @@ export class Table {
         filtered?.();
       },
     });
-    this.element = h('section', { class: 'table' }, h('div', { class: 'head' }, this.heading, this.field), this.body);
+    const head = h('div', { class: 'head' }, this.heading, this.skip, this.field, this.download);
+    this.element = h('section', { class: 'table' }, head, this.body, this.end);
   }
 
   get filter() {
@@ -87,14 +116,22 @@ export class Table {
 
   /**
    * @param {Row[]} rows
-   * @param {{title?: string, columns?: Column<Row>[], note?: Child}} [changes]
+   * @param {{title?: string, columns?: Column<Row>[], note?: Child, csv?: Format<Row>}} [changes]
    */
-  show(rows, { title = this.title, columns = this.columns, note } = {}) {
+  show(rows, { title = this.title, columns = this.columns, note, csv = this.csv } = {}) {
     this.rows = rows;
     this.title = title;
     this.columns = columns;
     this.note = note;
+    this.csv = csv;
     this.draw();
+  }
+
+  /** Exports all rows that match the filter, in the shown order. */
+  save() {
+    const name = this.title.toLowerCase().replace(/\W+/g, '-') || 'table';
+    const columns = Object.fromEntries(this.columns.map(column => [column.title || column.key, column.value]));
+    saveCSV(this.csv ?? { name, columns }, this.sorted(this.matching()));
   }
 
   draw() {
@@ -102,6 +139,8 @@ export class Table {
     const shown = rows.slice(0, this.some);
     this.heading.textContent = this.title;
     this.heading.hidden = !this.title;
+    this.skip.hidden = !rows.length;
+    this.download.hidden = !rows.length;
     if (this.text !== null && (this.rows.length > few || this.filter)) this.field.hidden = false;
     const head = h(
       'thead',

@@ -348,6 +348,7 @@ func allRequests(begin int64) []string {
 		"/api/v1/pod?latest=true&sort=cpu&limit=1", "/api/v1/pod?latest=true&q=safe", "/api/v1/namespace?latest=true&q=vau", "/api/v1/pod?step=5m&agg=max&" + span,
 		"/api/v1/pod?latest=true&node=node-2", "/api/v1/pod?latest=true&node=node-lost", "/api/v1/pod?partial=deny&" + span, "/api/v1/pod?latest=true&partial=min:0.9",
 		"/api/v1/dashboard/nodes/node-2/metrics/cpu/usage_rate", "/api/v1/nothing",
+		"/api/v1/health", "/api/v1/health/vault", "/api/v1/health/shop", "/api/v1/health/vault?workload=StatefulSet/safe",
 		"/api/v1/problem", "/api/v1/problem/vault", "/api/v1/problem/shop", "/api/v1/retention",
 		"/api/v1/problem?node=node-2", "/api/v1/problem?node=node-lost", "/api/v1/problem/vault?pod=safe-0", "/api/v1/event?name=safe-0&" + span,
 		"/api/v1/growth?pods=vault/safe-0,shop/cart", "/api/v1/volume", "/api/v1/volume/vault", "/api/v1/volume?node=node-lost", "/api/v1/volume?pods=vault/safe-0",

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/namespaces"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/overview"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/timeline"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/traffic"
@@ -219,12 +220,17 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Logs: source, Search: alerting.leaks}
 		happened := timeline.Source{Fleet: source}
 		served := &traffic.Source{Workloads: objects, Revisions: objects, Inputs: trafficOf(source)}
+		wrong := &triage.Source{
+			Fleet: source, Search: searches, Leaks: growing, Requests: requests, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+			Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing,
+		}
+		health := &overview.Source{Facts: wrong, Fleet: source}
+		if scraping != nil {
+			health.Traffic = traffic.NewCurrent(checks, served.Inputs)
+		}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
-			Problems: &triage.Source{
-				Fleet: source, Search: searches, Leaks: growing, Requests: requests, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-				Allocatable: kube.Allocatable, Shortages: limits.Shortages, APIServer: plane.facts, Onsets: growing,
-			},
+			Problems: wrong, Health: health,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
 		}, source)
 	}

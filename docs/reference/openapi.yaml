@@ -14,6 +14,15 @@ components:
         - min
         - last
         type: string
+    cached:
+      description: Return at once, with only the traffic that is in memory. That includes
+        the workloads with errors.
+      example: true
+      in: query
+      name: cached
+      schema:
+        default: false
+        type: boolean
     end:
       description: The end of the period, inclusive, in the same forms. The default
         is now.
@@ -61,8 +70,8 @@ components:
         type: boolean
     limit:
       description: Return at most this many items, up to 1000. With `sort` or `q`,
-        and for events, problems and volumes, the default is 100. `total` counts all
-        items.
+        and for events, problems, health and volumes, the default is 100. `total`
+        counts all items.
       example: 10
       in: query
       name: limit
@@ -273,8 +282,8 @@ components:
       schema:
         type: string
     workload:
-      description: Return only the pods, events or problems of the workload with this
-        kind and name. Agents refuse it.
+      description: Return only the pods, events, problems or health of the workload
+        with this kind and name. Agents refuse it.
       example: Deployment/cart
       in: query
       name: workload
@@ -762,6 +771,326 @@ components:
       - containers
       - coverage
       title: Growths
+      type: object
+    Healths:
+      description: The current state of workloads.
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        critical:
+          description: How many of those have a critical problem.
+          format: int64
+          type: integer
+        health:
+          description: The workloads, sorted by their worst problem, their unready
+            pods, their errors and their last restart.
+          items:
+            properties:
+              autoscalers:
+                description: The autoscalers that target it.
+                items:
+                  properties:
+                    desiredReplicas:
+                      description: The number of pods that it wants, within those
+                        limits. It is absent unless the autoscaler is active.
+                      format: int64
+                      type: integer
+                    explanation:
+                      description: Sentences on why it has that number. Only `/api/v1/health`
+                        has them.
+                      type: string
+                    maxReplicas:
+                      description: Its upper limit of pods.
+                      format: int64
+                      type: integer
+                    minReplicas:
+                      description: Its lower limit of pods.
+                      format: int64
+                      type: integer
+                    name:
+                      description: Its name.
+                      type: string
+                    trouble:
+                      description: What keeps it from scaling now, with the controller's
+                        reason, such as `cannot scale (FailedGetScale)`.
+                      type: string
+                  required:
+                  - name
+                  - minReplicas
+                  - maxReplicas
+                  title: Autoscaler
+                  type: object
+                type: array
+              images:
+                description: The images of the pod template, or else of the newest
+                  pod.
+                items:
+                  type: string
+                type: array
+              kind:
+                description: Its kind.
+                type: string
+              lastRestart:
+                description: The time of the last of them.
+                format: int64
+                type: integer
+              lastRollout:
+                description: When the template of a Deployment, StatefulSet or DaemonSet
+                  last changed, if that was after `rolloutsSince`.
+                format: int64
+                type: integer
+              name:
+                description: Its name.
+                type: string
+              namespace:
+                description: The namespace of the workload.
+                type: string
+              pods:
+                description: The number of pods that have not finished and are not
+                  being deleted.
+                format: int64
+                type: integer
+              problems:
+                description: The problems of the workload, and of its pods, claims
+                  and autoscalers, worst first. Only `/api/v1/problem` has all starts
+                  and messages.
+                items:
+                  properties:
+                    alerts:
+                      description: The names of the firing alerts that report the
+                        problem. An alert joins an entry if it is about the same object
+                        or workload, and if its name refers to that type. It then
+                        raises the entry's severity to its own. The other alerts of
+                        one name and namespace share an entry.
+                      items:
+                        type: string
+                      type: array
+                    autoscaler:
+                      description: The name of the HorizontalPodAutoscaler, for a
+                        problem with it. The object is then its workload.
+                      type: string
+                    container:
+                      description: The container, if it concerns one.
+                      type: string
+                    count:
+                      description: The number of objects that have the problem.
+                      format: int64
+                      type: integer
+                    detail:
+                      description: A description of the problem, and then of its effects.
+                      type: string
+                    effects:
+                      description: The types of the problems that this one causes.
+                        They have no entries of their own, and are not in `counts`.
+                      items:
+                        type: string
+                      type: array
+                    fullAt:
+                      description: When a leak reaches the memory limit.
+                      format: int64
+                      type: integer
+                    kind:
+                      description: The kind of the object.
+                      type: string
+                    message:
+                      description: The message of the scheduler about a pod without
+                        a node, of a controller that cannot create pods, or of an
+                        autoscaler, if the caller may list events.
+                      type: string
+                    name:
+                      description: The name of the object, or of the worst of several
+                        pods. It may be empty for an alert or a limit.
+                      type: string
+                    namespace:
+                      description: The namespace of the object.
+                      type: string
+                    node:
+                      description: The node of the object.
+                      type: string
+                    reason:
+                      description: The reason from Kubernetes, such as `Unschedulable`.
+                        For the type `retention`, it names the limit.
+                      type: string
+                    severity:
+                      description: Either `critical` or `warning`.
+                      type: string
+                    since:
+                      description: The start of the problem if that is known, or the
+                        time of the last OOM kill. For a missing node, it is when
+                        the aggregator noticed. The first ten crash loops, full volumes
+                        and throttled containers have it if they began within the
+                        last day, and their history has no gap since. It is then rounded
+                        up to 2 minutes, and may take several minutes to appear.
+                      format: int64
+                      type: integer
+                    type:
+                      description: The [type](problems.md) of the problem.
+                      type: string
+                    workload:
+                      description: The workload of the object.
+                      properties:
+                        kind:
+                          description: Its kind, such as `Deployment`.
+                          type: string
+                        name:
+                          description: Its name.
+                          type: string
+                      required:
+                      - kind
+                      - name
+                      title: Owner
+                      type: object
+                  required:
+                  - type
+                  - severity
+                  - kind
+                  - name
+                  - count
+                  - detail
+                  title: Problem
+                  type: object
+                type: array
+              readiness:
+                description: Its ready and desired pods. Jobs have none.
+                properties:
+                  desired:
+                    description: The number of pods that a Deployment, StatefulSet
+                      or DaemonSet should have. For other kinds, it is the number
+                      of existing pods.
+                    format: int64
+                    type: integer
+                  ready:
+                    description: The number of ready pods. It may exceed `desired`
+                      during a rollout.
+                    format: int64
+                    type: integer
+                required:
+                - ready
+                - desired
+                title: Readiness
+                type: object
+              restarts:
+                description: The restarts of these pods' containers since their creation,
+                  as in `kubectl get pods`.
+                format: int64
+                type: integer
+              traffic:
+                description: Its requests in the last 5 minutes. The figures are up
+                  to about a minute old.
+                properties:
+                  count:
+                    description: The number of requests.
+                    format: int64
+                    type: integer
+                  cpuPerRequest:
+                    description: For a revision, the CPU time of all containers for
+                      one request, in seconds.
+                    type: number
+                  errorRatio:
+                    description: The share of the requests that failed through a fault
+                      of the server.
+                    type: number
+                  errorsSource:
+                    description: Where the errors were counted.
+                    type: string
+                  from:
+                    description: The start of the time that the figures cover.
+                    format: int64
+                    type: integer
+                  latencySource:
+                    description: Where the durations were measured.
+                    type: string
+                  mean:
+                    description: The mean duration, in seconds.
+                    type: number
+                  metric:
+                    description: The counter of the requests.
+                    type: string
+                  p95:
+                    description: The 95th percentile of the duration, in seconds.
+                    type: number
+                  p95Bound:
+                    description: Either `<` or `>`, if `p95` is only the lowest or
+                      the highest bound of the histogram.
+                    type: string
+                  perSecond:
+                    description: The rate of requests.
+                    type: number
+                  source:
+                    description: Where the requests were counted. It is `application`,
+                      or the name of a proxy.
+                    type: string
+                  to:
+                    description: The end of that time.
+                    format: int64
+                    type: integer
+                required:
+                - metric
+                - from
+                - to
+                - count
+                - perSecond
+                title: Traffic
+                type: object
+              trafficUnread:
+                description: True if it may report requests, which were not read because
+                  of `cached`, the timeout or an error.
+                type: boolean
+              undo:
+                description: The command that reverts that rollout, if it has probably
+                  caused a problem.
+                type: string
+            required:
+            - namespace
+            - kind
+            - name
+            title: WorkloadHealth
+            type: object
+          type: array
+        rolloutsSince:
+          description: The time from which rollouts are known.
+          format: int64
+          type: integer
+        total:
+          description: The number of items before `limit` was applied.
+          format: int64
+          type: integer
+        trafficWarnings:
+          description: What the figures in `traffic` lack. `coverage` and `partial`
+            do not concern them.
+          items:
+            type: string
+          type: array
+        unchecked:
+          description: The types of problems that could not be checked in full.
+          items:
+            properties:
+              types:
+                description: The types of problems that may be absent.
+                items:
+                  type: string
+                type: array
+              why:
+                description: The reason. For example, a source is off, or the caller
+                  may not see nodes.
+                type: string
+            required:
+            - types
+            - why
+            title: Unchecked
+            type: object
+          type: array
+        warning:
+          description: How many have only warnings.
+          format: int64
+          type: integer
+      required:
+      - health
+      - total
+      - critical
+      - warning
+      - coverage
+      title: Healths
       type: object
     Lost:
       description: A period whose samples no agent has any longer.
@@ -1888,6 +2217,15 @@ components:
             the period ends now.
           items:
             properties:
+              desiredReplicas:
+                description: The number of pods that it wants, within those limits.
+                  It is absent unless the autoscaler is active.
+                format: int64
+                type: integer
+              explanation:
+                description: Sentences on why it has that number. Only `/api/v1/health`
+                  has them.
+                type: string
               maxReplicas:
                 description: Its upper limit of pods.
                 format: int64
@@ -2925,6 +3263,50 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: The containers of some pods whose memory grows steadily
+  /api/v1/health:
+    get:
+      operationId: healths
+      parameters:
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/cached'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Healths'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The current state of all workloads, worst first
+  /api/v1/health/{namespace}:
+    get:
+      operationId: healths-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/workload'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/cached'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Healths'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The current state of a namespace's workloads
   /api/v1/namespace:
     get:
       operationId: namespaces

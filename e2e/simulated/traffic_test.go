@@ -56,11 +56,15 @@ func (c *churn) wantAbsent(path string, texts ...string) {
 
 func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 	t.Parallel()
-	const web, problem = "/api/v1/workload/shop/Deployment/web", "/api/v1/problem"
+	const web, problem, health = "/api/v1/workload/shop/Deployment/web", "/api/v1/problem", "/api/v1/health"
 	withScraping(t, func(c *churn) {
 		pods := c.release(1, "bbbbbbbb", requests, nil, "node-1", "node-3")
 		c.wait(12 * time.Minute)
 		c.wantResponse(http.StatusOK, `"count":1200,"perSecond":4,"errorRatio":0,`, "/api/v1/workload/shop")
+		c.wantResponse(http.StatusOK, `"trafficUnread":true`, health, "cached", "true")
+		c.wantResponse(http.StatusOK, `"count":1200,"perSecond":4,"errorRatio":0,`, health)
+		c.wantResponse(http.StatusOK, `"count":1200,"perSecond":4,"errorRatio":0,`, health, "cached", "true")
+		c.wantAbsent(health, "undo", "lastRollout", "problems", "trafficUnread")
 		pods = c.release(2, "cccccccc", failingRequests, pods, "node-1", "node-2")
 		c.wait(3 * time.Minute)
 		c.wantResponse(http.StatusOK, "It is too early", web)
@@ -69,6 +73,10 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 		const failing = "20.0 % of its 5.0 requests a second fail. Most errors have the status 500. The errors began after a rollout."
 		c.wantResponse(http.StatusOK, failing, problem)
 		c.wantAbsent(problem+"/bank", "failing_requests")
+		for _, want := range []string{failing, `"errorRatio":0.`, `"critical":1,`, "rollout undo deployment/web --to-revision=1"} {
+			c.wantResponse(http.StatusOK, want, health, "cached", "true")
+		}
+		c.wantAbsent(health+"/bank", "web")
 
 		// The previous revision's series are then only in a copy.
 		c.destroy("node-3")
@@ -82,15 +90,19 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 		c.wantResponse(http.StatusOK, verdict, problem+"/shop", "workload", "Deployment/web")
 		c.wantAbsent(problem+"/bank", "bad_rollout")
 		c.wantAbsent(web, "trafficWarnings")
+		c.wantResponse(http.StatusOK, "rollout undo", health+"/shop", "workload", "deployment/web")
 
 		c.release(3, "bbbbbbbb", requests, pods, "node-1", "node-2")
 		c.wait(3 * time.Minute)
 		c.wantAbsent(problem, "bad_rollout", "failing_requests")
 		c.wantResponse(http.StatusOK, "from 20.0 % to 0 %", web)
+		c.wantAbsent(health, "undo", "problems")
 
 		c.nodes["node-2"].kill()
 		c.wait(2 * time.Minute)
 		c.wantResponse(http.StatusOK, "trafficWarnings", "/api/v1/workload/shop")
+		c.wantResponse(http.StatusOK, "trafficWarnings", health)
+		c.wantResponse(http.StatusOK, `"complete":false`, health)
 	})
 }
 

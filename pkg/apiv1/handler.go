@@ -34,6 +34,8 @@ type Config struct {
 	Events Events
 	// Problems, if not nil, serves the problem routes. Agents leave it nil.
 	Problems Problems
+	// Health, if not nil, serves the health routes. Agents leave it nil.
+	Health Health
 	// Trends, if not nil, serves the growth and volume routes. Agents leave it nil.
 	Trends Trends
 	// Rankings, if not nil, serves the top route.
@@ -83,6 +85,8 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 		"/api/v1/event":                           h.events,
 		"/api/v1/event/:namespace":                h.events,
 		"/api/v1/growth":                          h.growth,
+		"/api/v1/health":                          h.health,
+		"/api/v1/health/:namespace":               h.health,
 		"/api/v1/node":                            h.nodes,
 		"/api/v1/node/:node":                      h.nodes,
 		"/api/v1/namespace":                       h.namespaces,

@@ -52,13 +52,13 @@ func parameters() []parameter {
 		{"pods", "growth volume", typed("string"), "shop/cart-0,data/db-0", "Return the containers or the claims of these pods, at most " + strconv.Itoa(MaxTrendPods) + "."},
 		{"name", "event", typed("string"), "data-0", "Return only the events of the objects with this name, of any kind."},
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](responses.md#event), separated by commas."},
-		{"workload", "pod event top problem", typed("string"), "Deployment/cart", "Return only the pods, events or problems of the workload with this kind and name. Agents refuse it."},
+		{"workload", "pod event top problem health", typed("string"), "Deployment/cart", "Return only the pods, events, problems or health of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
-		{"limit", "node pod workload event problem volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
-			". With `sort` or `q`, and for events, problems and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
-		{"q", series + " workload top", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
-		{"partial", all + " problem growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
-		{"timeout", all + " problem growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
+		{"limit", "node pod workload event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"q", series + " workload top health", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
+		{"partial", all + " problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"timeout", all + " problem health growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
 			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, growth and volumes, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
@@ -67,6 +67,7 @@ func parameters() []parameter {
 		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
 		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},
+		{"cached", "health", flag, true, "Return at once, with only the traffic that is in memory. That includes the workloads with errors."},
 		{"lowerLimits", "workload", flag, true, "Also recommend lower memory limits, and limits for containers that have none."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}
@@ -81,7 +82,8 @@ func (p parameter) id() string {
 }
 
 func (p parameter) appliesTo(route string) bool {
-	if (route == "/api/v1/event" || route == "/api/v1/problem") && (p.name == "pod" || p.name == "workload") {
+	isOfCluster := route == "/api/v1/event" || route == "/api/v1/problem" || route == "/api/v1/health"
+	if isOfCluster && (p.name == "pod" || p.name == "workload") {
 		return false
 	}
 	if route == "/api/v1/problem/:namespace" && p.name == "node" {
@@ -97,6 +99,8 @@ var summaries = map[string]string{
 	"/api/v1/event":                           "What happened in the cluster, newest first",
 	"/api/v1/event/:namespace":                "What happened in a namespace",
 	"/api/v1/growth":                          "The containers of some pods whose memory grows steadily",
+	"/api/v1/health":                          "The current state of all workloads, worst first",
+	"/api/v1/health/:namespace":               "The current state of a namespace's workloads",
 	"/api/v1/node":                            "All nodes",
 	"/api/v1/node/:node":                      "One node",
 	"/api/v1/namespace":                       "The number of pods and their total usage, for each namespace",
@@ -217,11 +221,14 @@ func schemas(t *testing.T) object {
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
 	wrong["coverage"] = ref("Coverage")
+	states := schemaOf(reflect.TypeFor[HealthList]())["properties"].(object)
+	states["coverage"] = ref("Coverage")
 	// These two schemas list only the fields of coverage.Absence that apply to them.
 	unwatched := record(object{"node": text, "kind": text, "from": number, "to": number, "why": text}, "from", "to", "why")
 	uncollected := record(object{"source": text, "node": text, "from": number, "to": number, "why": text, "error": text}, "source", "from", "to", "why")
 	return object{
 		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
+		"Healths":  record(states, "health", "total", "critical", "warning", "coverage"),
 		"Growths":  record(growing, "containers", "coverage"),
 		"Volumes":  record(object{"volumes": array(ref("Volume")), "total": number, "coverage": ref("Coverage")}, "volumes", "total", "coverage"),
 		"Volume":   schemaOf(reflect.TypeFor[Volume]()),

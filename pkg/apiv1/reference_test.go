@@ -73,7 +73,7 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":level", "pods", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
-		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems),
+		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems), Health: new(someHealth),
 		Trends:      someTrends{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
@@ -144,7 +144,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 				source = nodeFleet(t)
 			}
 			period := span
-			if slices.Contains([]string{"problem", "retention", "growth", "volume"}, kind) {
+			if slices.Contains([]string{"problem", "health", "retention", "growth", "volume"}, kind) {
 				period = ""
 			}
 			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+kind[1:]+"s"

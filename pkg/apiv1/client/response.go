@@ -51,6 +51,11 @@ type Response struct {
 	NoPods    bool
 	Alerting  *problems.Alerting
 
+	// Health, Critical, Warning and RolloutsSince are those of [apiv1.HealthList].
+	Health            []apiv1.WorkloadHealth
+	Critical, Warning int
+	RolloutsSince     int64
+
 	// Total counts the items, events, volumes or problems before the limit was applied.
 	Total    int
 	Coverage Coverage

@@ -292,6 +292,8 @@
     name: Its name.
     minReplicas: Its lower limit of pods.
     maxReplicas: Its upper limit of pods.
+    desiredReplicas: The number of pods that it wants, within those limits. It is absent unless the autoscaler is active.
+    explanation: Sentences on why it has that number. Only `/api/v1/health` has them.
     trouble: What keeps it from scaling now, with the controller's reason, such as `cannot scale (FailedGetScale)`.
 
 - title: Revision
@@ -438,6 +440,35 @@
       node_added: A Node was created.
       node_deleted: A Node was deleted.
       warning: Kubernetes reported a Warning event.
+
+- title: Healths
+  about: The current state of workloads.
+  fields:
+    health: The workloads, sorted by their worst problem, their unready pods, their errors and their last restart.
+    total: The number of items before `limit` was applied.
+    critical: How many of those have a critical problem.
+    warning: How many have only warnings.
+    rolloutsSince: The time from which rollouts are known.
+    unchecked: The types of problems that could not be checked in full.
+    trafficWarnings: What the figures in `traffic` lack. `coverage` and `partial` do not concern them.
+
+- title: WorkloadHealth
+  about: A workload that has a controller, an active pod or a problem. An unknown field is absent.
+  fields:
+    namespace: The namespace of the workload.
+    kind: Its kind.
+    name: Its name.
+    problems: The problems of the workload, and of its pods, claims and autoscalers, worst first. Only `/api/v1/problem` has all starts and messages.
+    readiness: Its ready and desired pods. Jobs have none.
+    pods: The number of pods that have not finished and are not being deleted.
+    restarts: The restarts of these pods' containers since their creation, as in `kubectl get pods`.
+    lastRestart: The time of the last of them.
+    images: The images of the pod template, or else of the newest pod.
+    lastRollout: When the template of a Deployment, StatefulSet or DaemonSet last changed, if that was after `rolloutsSince`.
+    undo: The command that reverts that rollout, if it has probably caused a problem.
+    autoscalers: The autoscalers that target it.
+    traffic: Its requests in the last 5 minutes. The figures are up to about a minute old.
+    trafficUnread: True if it may report requests, which were not read because of `cached`, the timeout or an error.
 
 - title: Problems
   about: What is wrong now.

@@ -45,8 +45,12 @@ type Autoscaler struct {
 	Name        string `json:"name"`
 	MinReplicas int    `json:"minReplicas"`
 	MaxReplicas int    `json:"maxReplicas"`
+	// Desired is the number of pods that it wants, within those limits. It is nil unless the autoscaler is active.
+	Desired *int `json:"desiredReplicas,omitempty"`
 	// Trouble is [Trouble.Predicate], however briefly the fault has lasted.
 	Trouble string `json:"trouble,omitempty"`
+	// Explanation is the result of [Explain]. It needs the workload's pods, so [OfAutoscaler] leaves it empty.
+	Explanation string `json:"explanation,omitempty"`
 }
 
 const autoscalerPrefix = "kube_horizontalpodautoscaler_"
@@ -57,12 +61,17 @@ func OfAutoscaler(name string, o *state.Object) Autoscaler {
 	if trouble.Fault == NoFault {
 		trouble = limitOf(o)
 	}
-	return Autoscaler{
+	summary := Autoscaler{
 		Name:        name,
 		MinReplicas: int(o.Resource.Value(autoscalerPrefix + "spec_min_replicas")),
 		MaxReplicas: int(o.Resource.Value(autoscalerPrefix + "spec_max_replicas")),
 		Trouble:     trouble.Predicate(),
 	}
+	isActive := hasCondition(o.Resource, "ScalingActive", "true") && trouble.Fault != CannotScale
+	if isActive {
+		summary.Desired = new(int(o.Resource.Value(autoscalerPrefix + "status_desired_replicas")))
+	}
+	return summary
 }
 
 // FailureOf returns the trouble of an autoscaler that cannot scale or lacks a metric. It is zero for any other object.
@@ -86,15 +95,11 @@ func FailureOf(o *state.Object) Trouble {
 
 // onlyMetric returns the name of an autoscaler's metric, or "" if it has several.
 func onlyMetric(r *state.Resource) (name string) {
-	for _, s := range r.Samples {
-		if s.Metric != autoscalerPrefix+"spec_target_metric" {
-			continue
-		}
-		other, _ := s.Labels.Get("metric_name")
-		if name != "" && other != name {
+	for _, t := range Targets(r) {
+		if name != "" && t.Metric != name {
 			return ""
 		}
-		name = other
+		name = t.Metric
 	}
 	return name
 }

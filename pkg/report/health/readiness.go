@@ -5,6 +5,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -82,6 +83,27 @@ func OfPod(o *state.Object) *Readiness {
 	default:
 		return nil
 	}
+}
+
+// IsCountedByPods reports whether the readiness of a kind of workload is that of its existing pods. The controllers of [Kinds]
+// report their own, and Jobs have none.
+func IsCountedByPods(kind state.Kind) bool {
+	return kind != state.KindJob && kind != state.KindCronJob && !slices.Contains(Kinds(), kind)
+}
+
+// OfPods returns the readiness of some pods together, or nil if none has one.
+func OfPods(pods []*state.Object) *Readiness {
+	var sum Readiness
+	for _, o := range pods {
+		if pod := OfPod(o); pod != nil {
+			sum.Ready += pod.Ready
+			sum.Desired += pod.Desired
+		}
+	}
+	if sum.Desired == 0 {
+		return nil
+	}
+	return &sum
 }
 
 // conditionOf returns the condition of a type, which is zero if there is none.

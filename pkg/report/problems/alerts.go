@@ -98,9 +98,9 @@ var totals = map[Type]string{
 	APIServerDown: "APIServerDown", CutOff: "RollcallAggregatorCutOff", WatchFailing: "RollcallWatchFailing",
 }
 
-// withAlerts adds the firing alerts to grouped problems. An alert that reports the same as an entry
+// withAlerts adds some firing alerts to grouped problems. An alert that reports the same as an entry
 // marks that entry. The others get one entry for each name and namespace.
-func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Problem {
+func withAlerts(f *Facts, alerts []Firing, listed []Problem, selects func(Problem) bool) []Problem {
 	entries := map[owner][]int{}
 	for i, p := range listed {
 		for _, object := range append([]owner{ownerOf(&p)}, p.related...) {
@@ -117,7 +117,7 @@ func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Proble
 		}
 	}
 	added := map[Name]int{}
-	for _, a := range slices.SortedStableFunc(slices.Values(f.Alerts), byRelevance) {
+	for _, a := range slices.SortedStableFunc(slices.Values(alerts), byRelevance) {
 		p := f.problemOf(a)
 		if !selects(p) || f.hasEnded(a) {
 			continue

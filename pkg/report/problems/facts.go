@@ -69,22 +69,29 @@ var checks = []func(*Facts) []Problem{
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
 // the same problem share an entry, and so do a cause and its effects.
 func Find(f *Facts, limit int) List {
-	var all []Problem
-	for _, check := range checks {
-		all = append(all, check(f)...)
-	}
 	selects := f.selects()
 	isOther := func(p Problem) bool { return !selects(p) }
-	all = slices.DeleteFunc(all, isOther)
-	slices.SortFunc(all, compare)
-	all = mergeIncidents(f, group(withoutEchoes(all)))
+	all := merged(f, slices.DeleteFunc(runChecks(f), isOther))
 	all = append(all, slices.DeleteFunc(shortages(f), isOther)...)
-	all = withAlerts(f, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
+	all = withAlerts(f, f.Alerts, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++
 	}
 	return list
+}
+
+func runChecks(f *Facts) (all []Problem) {
+	for _, check := range checks {
+		all = append(all, check(f)...)
+	}
+	return all
+}
+
+// merged returns the entries for the results of checks.
+func merged(f *Facts, found []Problem) []Problem {
+	slices.SortFunc(found, compare)
+	return mergeIncidents(f, group(withoutEchoes(found)))
 }
 
 // compare orders the worst problem first.

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -43,6 +44,11 @@ func (r *reader) compareRevisions(ctx context.Context, feeds []feed, w *apiv1.Wo
 		if cohorts := r.readRevisions(ctx, f, &copied, limit); len(cohorts) > 1 {
 			c.judgement = r.compare(ctx, cohorts[1], cohorts[0])
 			c.text = c.verdict(cohorts[1].revision.Traffic, cohorts[0].revision.Traffic)
+			if c.outcome == worse {
+				r.withoutLacks(func() {
+					c.text = strings.TrimSpace(c.text + " " + r.culpritOf(ctx, cohorts[1], cohorts[0], c.symptoms))
+				})
+			}
 		}
 		if c.outcome == worse {
 			if f.isOfCallers() {

@@ -7,7 +7,9 @@
 // Each figure is taken from one reading (choice.go).
 //
 //	source.go     a workload's figures, with its charts (charts.go) and notes (notes.go)
-//	compare.go    the comparison of two revisions (revisions.go), its judgement (judge.go) and its words (verdict.go)
+//	current.go    the cached figures of many workloads, for the table of their health
+//	compare.go    the comparison of two revisions (revisions.go), its judgement (judge.go), its words (verdict.go) and the
+//	              endpoint to blame (culprit.go)
 //	failures.go   the periodic check for failing requests: the search (search.go), and the judgement of its suspects
 //	              (examine.go, failing.go, errors.go)
 //	rollouts.go   the periodic check for bad rollouts

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -38,6 +39,8 @@ type examination struct {
 	// judged has the failure of each workload that could be judged, or nil. lacks has a clause for some of the others.
 	judged map[state.Ref]*problems.Failure
 	lacks  map[state.Ref]string
+	// traffic has the figures of the workloads that report requests.
+	traffic map[state.Ref]*apiv1.Traffic
 }
 
 // examine judges some workloads of one namespace. They share their first queries, unless these fail.
@@ -47,7 +50,7 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
-	e := examination{began: time.Now(), judged: map[state.Ref]*problems.Failure{}, lacks: map[state.Ref]string{}}
+	e := examination{began: time.Now(), judged: map[state.Ref]*problems.Failure{}, lacks: map[state.Ref]string{}, traffic: map[state.Ref]*apiv1.Traffic{}}
 	var all []*apiv1.Workload
 	for i, ref := range refs {
 		if i < maxSuspects {
@@ -64,6 +67,9 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 		own := readings[w]
 		if shared.err != nil {
 			own = r.detect(ctx, all[i:i+1], p)[w]
+		}
+		if len(own) > 0 && r.err == nil {
+			e.traffic[refs[i]] = choose(slices.Clone(own)).traffic()
 		}
 		_, wasFailing := x.failing[refs[i]]
 		found, isKnown := r.failureOf(ctx, w, own, p.To, wasFailing)

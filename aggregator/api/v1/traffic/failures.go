@@ -45,6 +45,20 @@ type Config struct {
 	Log *slog.Logger
 }
 
+// instrumented returns a function that reports, without a request, whether a namespace may have figures of requests.
+func (cfg Config) instrumented() func(namespace string) bool {
+	metrics := cfg.Metrics(isRequestMetric)
+	var reported []string
+	for _, c := range conventions {
+		if (c.mayBeRelayed || len(c.backends) > 0) && cfg.Store.MayHave("", c.requests()) {
+			reported = append(reported, c.requests())
+		}
+	}
+	return func(namespace string) bool {
+		return len(metrics[namespace]) > 0 || slices.ContainsFunc(reported, func(metric string) bool { return cfg.mayReport(namespace, metric) })
+	}
+}
+
 // Failures finds the workloads of which many requests fail. A search of the whole cluster joins the rules' round, and only the
 // workloads that it finds are then examined, with the same queries as in their views. It is safe for concurrent use.
 type Failures struct {
@@ -63,6 +77,8 @@ type Failures struct {
 // A failureReport is the result of one check. It is immutable.
 type failureReport struct {
 	failing map[state.Ref]problems.Failure
+	// traffic has the figures of the suspects.
+	traffic map[state.Ref]*apiv1.Traffic
 	// tried has the time at which each namespace with suspects was last examined, and decided the last time that this succeeded.
 	tried, decided map[string]time.Time
 	missingNodes   map[string]bool
@@ -143,7 +159,10 @@ func (s *Failures) check(ctx context.Context, found *search) *failureReport {
 		found.results = s.cfg.Batch(ctx, queries)
 	}
 	last := s.last()
-	next := &failureReport{failing: map[state.Ref]problems.Failure{}, tried: map[string]time.Time{}, decided: map[string]time.Time{}, missingNodes: found.missingNodes()}
+	next := &failureReport{
+		failing: map[state.Ref]problems.Failure{}, traffic: map[state.Ref]*apiv1.Traffic{},
+		tried: map[string]time.Time{}, decided: map[string]time.Time{}, missingNodes: found.missingNodes(),
+	}
 	maps.Copy(next.decided, last.decided)
 	maps.DeleteFunc(next.decided, func(_ string, at time.Time) bool { return time.Since(at) >= keepDecided })
 	r := &reader{Inputs: s.cfg.Inputs}
@@ -205,6 +224,7 @@ func (s *Failures) examiner(last *failureReport) examiner {
 func (next *failureReport) add(refs []state.Ref, e examination, last *failureReport) {
 	namespace := refs[0].Namespace
 	next.tried[namespace] = cmp.Or(e.began, last.tried[namespace])
+	maps.Copy(next.traffic, e.traffic)
 	isDecided := true
 	for _, ref := range refs {
 		found, isJudged := e.judged[ref]

@@ -80,8 +80,8 @@ type symptom struct {
 }
 
 var symptoms = []symptom{
-	{"errors", (*counts).errorRatio, failsMore, failsCertainlyMore, failsLess},
-	{"latency", (*counts).mean, isSlower, isOftenTimed, isFaster},
+	{errorsSymptom, (*counts).errorRatio, failsMore, failsCertainlyMore, failsLess},
+	{latencySymptom, (*counts).mean, isSlower, isOftenTimed, isFaster},
 }
 
 // failsMore requires twice the ratio, but a rise of at least 0.5 and at most 20 percentage points.

@@ -84,7 +84,7 @@ func (s *Rollouts) lastOf(workload state.Ref) int64 {
 // check judges the rollouts that are old enough. What the timeout leaves unexamined comes first in the next check.
 func (s *Rollouts) check(ctx context.Context) *rolloutReport {
 	next := s.list(ctx)
-	isInstrumented := s.instrumented()
+	isInstrumented := s.cfg.instrumented()
 	var due []rollout
 	for _, workload := range slices.SortedFunc(maps.Keys(next.last), state.Ref.Compare) {
 		one := rollout{workload, next.last[workload]}
@@ -152,18 +152,4 @@ func (s *Rollouts) list(ctx context.Context) *rolloutReport {
 	}
 	next.lacks = "the cluster has had too many rollouts, so the oldest were not read"
 	return next
-}
-
-// instrumented returns a function that reports, without a request, whether a namespace may have figures of requests.
-func (s *Rollouts) instrumented() func(namespace string) bool {
-	metrics := s.cfg.Metrics(isRequestMetric)
-	var reported []string
-	for _, c := range conventions {
-		if (c.mayBeRelayed || len(c.backends) > 0) && s.cfg.Store.MayHave("", c.requests()) {
-			reported = append(reported, c.requests())
-		}
-	}
-	return func(namespace string) bool {
-		return len(metrics[namespace]) > 0 || slices.ContainsFunc(reported, func(metric string) bool { return s.cfg.mayReport(namespace, metric) })
-	}
 }

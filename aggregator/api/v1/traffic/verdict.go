@@ -7,6 +7,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
+// The names of the symptoms.
+const errorsSymptom, latencySymptom = "errors", "latency"
+
 // verdict describes the rollout from one revision to another. Their traffic may be nil.
 func (j judgement) verdict(before, after *apiv1.Traffic) string {
 	hasEnough := before != nil && after != nil && min(before.Count, after.Count) >= minRequests
@@ -25,10 +28,10 @@ func (j judgement) verdict(before, after *apiv1.Traffic) string {
 	}
 	var compared []string
 	if before.ErrorRatio != nil && after.ErrorRatio != nil {
-		compared = append(compared, "errors")
+		compared = append(compared, errorsSymptom)
 	}
 	if before.Mean != nil && after.Mean != nil {
-		compared = append(compared, "latency")
+		compared = append(compared, latencySymptom)
 	}
 	if len(compared) == 0 {
 		return changes(before, after)

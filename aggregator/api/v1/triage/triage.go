@@ -94,7 +94,9 @@ type run struct {
 	*Source
 	request  apiv1.ProblemRequest
 	deadline time.Time
-	// pods and nodes are the caller's grants. The latter is empty in a query for a namespace.
+	// omitsNodes skips the checks of nodes.
+	omitsNodes bool
+	// pods and nodes are the caller's grants. The latter is empty in a query for a namespace, and with omitsNodes.
 	pods, nodes query.Grant
 
 	fetched   fetched
@@ -110,46 +112,63 @@ type run struct {
 
 // Select implements [apiv1.Problems].
 func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
-	now := time.Now()
-	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix(), Selection: q.Selection}}
-	if err := r.authorize(ctx); err != nil {
-		return problems.List{}, coverage.Coverage{}, err
-	}
-	r.readAPIServer()
-	began := time.Now()
-	if err := r.readAlerts(ctx); err != nil {
-		return problems.List{}, coverage.Coverage{}, err
-	}
-	r.deadline = r.deadline.Add(time.Since(began)) // The wait for restored alerts has its own limit.
-	list, err := r.find(ctx)
+	r := s.newRun(q)
+	var list problems.List
+	var listedPods map[problems.Name]*state.Object
+	err := r.gather(ctx, func(f *problems.Facts) {
+		list = problems.Find(f, q.Limit)
+		list.NoPods = q.Namespace != "" && len(f.Pods) == 0 && r.covered.AllWatched()
+		listedPods = r.listedPods(list.Problems)
+	})
 	if err != nil {
 		return problems.List{}, coverage.Coverage{}, err
 	}
+	r.facts.Pods = listedPods
+	r.addOnsets(ctx, list.Problems)
+	list.Unchecked = r.unchecked
 	list.Alerting = r.alerting
-	r.covered.LeftOut = r.leftOut()
 	err = r.explain(ctx, list.Problems)
 	return list, r.covered, err
 }
 
-// find reads all facts but the alerts, and runs the checks. It holds no turn while it waits for agents.
-func (r *run) find(ctx context.Context) (problems.List, error) {
+// WorkloadFacts calls use with the facts that concern workloads, and returns what they lack. The facts of all pods take much
+// memory, so use must neither keep them nor wait.
+func (s *Source) WorkloadFacts(ctx context.Context, q apiv1.ProblemRequest, use func(*problems.Facts, *coverage.Coverage)) ([]problems.Unchecked, coverage.Coverage, error) {
+	r := s.newRun(q)
+	r.omitsNodes = true
+	err := r.gather(ctx, func(f *problems.Facts) { use(f, &r.covered) })
+	return r.unchecked, r.covered, err
+}
+
+func (s *Source) newRun(q apiv1.ProblemRequest) *run {
+	now := time.Now()
+	return &run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix(), Selection: q.Selection}}
+}
+
+// gather reads all facts, passes them to use, and then drops them. It holds no turn while it waits for agents.
+func (r *run) gather(ctx context.Context, use func(*problems.Facts)) error {
+	if err := r.authorize(ctx); err != nil {
+		return err
+	}
+	r.readAPIServer()
+	began := time.Now()
+	if err := r.readAlerts(ctx); err != nil {
+		return err
+	}
+	r.deadline = r.deadline.Add(time.Since(began)) // The wait for restored alerts has its own limit.
+
 	defer r.fetched.close()
 	for _, fetch := range []func(context.Context) error{r.fetchNewest, r.awaitKills, r.awaitSearch} {
 		if err := fetch(ctx); err != nil {
-			return problems.List{}, err
+			return err
 		}
 	}
 	readFacts := sync.OnceValue(func() error { return r.readFacts(ctx) })
 	if err := r.awaitLeaks(ctx, readFacts); err != nil {
-		return problems.List{}, err
+		return err
 	}
 	r.awaitRequests(ctx)
-	list, err := r.check(ctx, readFacts)
-	if err != nil {
-		return problems.List{}, err
-	}
-	r.addOnsets(ctx, list.Problems)
-	return list, nil
+	return r.check(ctx, readFacts, use)
 }
 
 // readFacts reads the states, and the fetched data except for leaks and requests. It does not wait for agents.
@@ -166,18 +185,18 @@ func (r *run) readFacts(ctx context.Context) error {
 	return r.readClaims(ctx)
 }
 
-// check runs the checks, within a turn if they concern all pods. It keeps only the facts about the listed pods.
-func (r *run) check(ctx context.Context, readFacts func() error) (problems.List, error) {
+// check completes the facts and passes them to use, within a turn if they concern all pods.
+func (r *run) check(ctx context.Context, readFacts func() error, use func(*problems.Facts)) error {
 	if r.selectsAll() {
 		// The wait has its own limit, because a slow node may have taken the time of all requests.
 		leave, err := r.turns.enter(ctx, time.Now().Add(r.request.Timeout))
 		if err != nil {
-			return problems.List{}, err
+			return err
 		}
 		defer leave()
 	}
 	if err := readFacts(); err != nil {
-		return problems.List{}, err
+		return err
 	}
 	r.readLeaks()
 	r.readRequests()
@@ -185,11 +204,10 @@ func (r *run) check(ctx context.Context, readFacts func() error) (problems.List,
 	if r.alertsUnchecked {
 		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
 	}
-	list := problems.Find(&r.facts, r.request.Limit)
-	list.Unchecked = r.unchecked
-	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && r.covered.AllWatched()
-	r.facts = problems.Facts{Now: r.facts.Now, Pods: r.listedPods(list.Problems)}
-	return list, nil
+	r.covered.LeftOut = r.leftOut()
+	use(&r.facts)
+	r.facts = problems.Facts{Now: r.facts.Now}
+	return nil
 }
 
 // listedPods returns the current pods that some problems name.
@@ -250,6 +268,9 @@ func (r *run) authorize(ctx context.Context) (err error) {
 		others := []problems.Type{problems.VolumeFull, problems.Throttled, problems.NoReadyPod}
 		r.skip("you may not see the pods of any namespace", slices.Concat(ofPodStates, others, ofAutoscalers)...)
 	}
+	if r.omitsNodes {
+		return nil
+	}
 	if r.request.Node != "" {
 		named, err := scope.Samples(ctx, query.Subject{Node: r.request.Node})
 		if err = cmp.Or(err, named.Refusal); err != nil {
@@ -267,7 +288,7 @@ func (r *run) authorize(ctx context.Context) (err error) {
 func (r *run) leftOut() []string {
 	var notes coverage.Coverage
 	r.pods.Redact(&notes)
-	if r.request.Namespace == "" {
+	if r.request.Namespace == "" && !r.omitsNodes {
 		r.nodes.Redact(&notes)
 	}
 	return notes.LeftOut
@@ -294,10 +315,10 @@ func (r *run) readStates(ctx context.Context) (err error) {
 		if f.APIServer.UnreachableSince != 0 {
 			why = whyUnreachable
 		}
-		if u.Kind == string(state.KindNode) {
-			r.skip(why, problems.NodeNotReady)
-		} else {
+		if u.Kind != string(state.KindNode) {
 			r.skip(why, append(slices.Clone(ofPodStates), problems.Throttled)...)
+		} else if !r.omitsNodes {
+			r.skip(why, problems.NodeNotReady)
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -65,22 +66,13 @@ func (s *Source) noteAutoscalers(ctx context.Context, namespace string, all []ap
 
 // parseAutoscaler returns the workload of an autoscaler, and its targets that are shares of a request.
 func parseAutoscaler(h *state.History) (scaled name, targets []utilizationTarget) {
-	for _, sample := range h.Last().Resource.Samples {
-		get := func(label string) string {
-			value, _ := sample.Labels.Get(label)
-			return value
-		}
-		switch sample.Metric {
-		case "kube_horizontalpodautoscaler_info":
-			scaled = name{h.Namespace, state.Owner{Kind: state.Kind(get("scaletargetref_kind")), Name: get("scaletargetref_name")}}
-		case "kube_horizontalpodautoscaler_spec_target_metric":
-			resource := get("metric_name")
-			if get("metric_target_type") == "utilization" && slices.Contains([]string{"cpu", "memory"}, resource) {
-				targets = append(targets, utilizationTarget{h.Name, resource, get("container"), sample.Value})
-			}
+	autoscaler := h.Last().Resource
+	for _, t := range health.Targets(autoscaler) {
+		if t.IsUtilization && slices.Contains([]string{"cpu", "memory"}, t.Metric) {
+			targets = append(targets, utilizationTarget{h.Name, t.Metric, t.Container, t.Value})
 		}
 	}
-	return scaled, targets
+	return name{h.Namespace, autoscaler.ScaleTarget()}, targets
 }
 
 // note describes what a workload's recommendation would do to the target. It returns "" if there is no effect.

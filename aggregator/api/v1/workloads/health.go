@@ -83,30 +83,28 @@ func (s *Source) readinessOfWorkloads(ctx context.Context, namespace string, wor
 			found[withoutUID(h.Ref)] = health.OfWorkload(kind, h.Last())
 		}
 	}
-	uncounted := append(health.Kinds(), state.KindJob, state.KindCronJob)
-	counted := map[state.Ref]bool{}
+	pods := map[state.Ref][]*state.Object{}
 	var namespaces []string
 	for _, w := range workloads {
-		if !slices.Contains(uncounted, w.Kind) {
-			counted[w] = true
+		if health.IsCountedByPods(w.Kind) {
+			pods[w] = nil
 			namespaces = append(namespaces, w.Namespace)
 		}
 	}
-	if len(counted) == 0 {
+	if len(pods) == 0 {
 		return found
 	}
 	for _, h := range s.podsIn(ctx, namespaces) {
 		owner := h.Last().Workload(h.Name)
 		w := state.Ref{Kind: owner.Kind, Namespace: h.Namespace, Name: owner.Name}
-		pod := health.OfPod(h.Last())
-		if !counted[w] || pod == nil {
-			continue
+		if own, isCounted := pods[w]; isCounted {
+			pods[w] = append(own, h.Last())
 		}
-		if found[w] == nil {
-			found[w] = new(health.Readiness)
+	}
+	for w, own := range pods {
+		if readiness := health.OfPods(own); readiness != nil {
+			found[w] = readiness
 		}
-		found[w].Ready += pod.Ready
-		found[w].Desired += pod.Desired
 	}
 	return found
 }

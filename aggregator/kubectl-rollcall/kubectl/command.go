@@ -27,6 +27,7 @@ Rollcall keeps a day of history on each node, so you can look back without
 Prometheus. After "kubectl rollcall", type:
 
   problems                            what is wrong now
+  health                              the state of each workload, worst first
   alerts                              the firing and pending alerts
   alerts check rules.yaml             how often these rules would have fired
   silence set --help                  hold back the messages of an alert
@@ -141,7 +142,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newQuery(o)} {
+	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newHealth(o), newQuery(o)} {
 		fs := c.PersistentFlags()
 		fs.BoolVar(&o.strict, "strict", false, "fail if a node is missing, or if history is lost or unwatched")
 		root.AddCommand(c)

@@ -1,10 +1,15 @@
 package kubectl
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
@@ -55,18 +60,57 @@ func readyFields(r *health.Readiness) []string {
 	return []string{strconv.Itoa(r.Ready), strconv.Itoa(r.Desired)}
 }
 
-// workloadHealth returns sentences on the readiness and the autoscalers of a workload, or "" if they are unknown.
-func workloadHealth(w *client.Workload) string {
+// readHealth returns the current state of a workload, or nil if it is gone or the aggregator cannot report it.
+func readHealth(ctx context.Context, c *client.Client, w *client.Workload) (*apiv1.WorkloadHealth, error) {
+	q := url.Values{"workload": {w.Kind + "/" + w.Name}, "cached": {"true"}}
+	resp, err := c.Get(ctx, below("health", w.Namespace), q)
+	if e, refused := errors.AsType[*client.Error](err); refused && e.Status == http.StatusNotFound { // Earlier releases lack the route.
+		return nil, nil
+	}
+	if err != nil || len(resp.Health) == 0 {
+		return nil, err
+	}
+	return &resp.Health[0], nil
+}
+
+// workloadState returns the lines with which the report of a workload begins. current may be nil.
+func workloadState(w *client.Workload, current *apiv1.WorkloadHealth, now time.Time) (lines []table) {
 	var sentences []string
 	if w.Readiness != nil {
 		sentences = append(sentences, fmt.Sprintf("The pods of %s: %v.", reference(state.Kind(w.Kind), w.Name), w.Readiness))
 	}
-	for _, a := range w.Autoscalers {
-		if a.Trouble != "" {
+	if current == nil {
+		return []table{{title: strings.Join(append(sentences, autoscalerSentences(w.Autoscalers)...), " ")}}
+	}
+	if version := versionOf(current); version != "-" {
+		sentences = append(sentences, "Its version is "+version+".")
+	}
+	sentences = append(sentences, autoscalerSentences(current.Autoscalers)...)
+	listed := table{needsHeader: true, columns: []column{{title: "SEVERITY"}, {title: "PROBLEM"}, {title: "DETAIL", text: true}}}
+	for _, p := range current.Problems {
+		listed.rows = append(listed.rows, []string{string(p.Severity), string(p.Type), p.Detail})
+	}
+	lines = []table{{title: strings.Join(sentences, " ")}, listed}
+	if current.Undo != "" {
+		title := "To undo the rollout of " + clock(current.LastRollout, now) + ", run this. If a GitOps tool manages the workload, revert the change there instead."
+		lines = append(lines, table{title: title, command: current.Undo})
+	}
+	return lines
+}
+
+func autoscalerSentences(all []health.Autoscaler) (sentences []string) {
+	for _, a := range all {
+		switch {
+		case a.Trouble != "":
 			sentences = append(sentences, fmt.Sprintf("Its autoscaler %s %s.", a.Name, a.Trouble))
-		} else {
+		case a.Desired != nil:
+			sentences = append(sentences, fmt.Sprintf("Its autoscaler %s allows %d to %d pods, and wants %d.", a.Name, a.MinReplicas, a.MaxReplicas, *a.Desired))
+		default:
 			sentences = append(sentences, fmt.Sprintf("Its autoscaler %s allows %d to %d pods.", a.Name, a.MinReplicas, a.MaxReplicas))
 		}
+		if a.Explanation != "" {
+			sentences = append(sentences, a.Explanation)
+		}
 	}
-	return strings.Join(sentences, " ")
+	return sentences
 }

@@ -167,13 +167,7 @@ func (r *problemReport) remarks() (lines []string) {
 	case r.Total == 0:
 		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
 	}
-	for _, u := range r.Unchecked {
-		var types []string
-		for _, t := range u.Types {
-			types = append(types, string(t))
-		}
-		lines = append(lines, fmt.Sprintf("Not fully checked (%s): %s", strings.Join(types, ", "), sentence(u.Why)))
-	}
+	lines = append(lines, uncheckedRemarks(r.Unchecked)...)
 	if a := r.Alerting; a != nil && a.Pending > 0 {
 		lines = append(lines, "Not listed: "+obs.Count(a.Pending, "pending alert")+". See: kubectl rollcall alerts")
 	}
@@ -181,6 +175,17 @@ func (r *problemReport) remarks() (lines []string) {
 		lines = append(lines, "Some rules cannot be evaluated or loaded. See: kubectl rollcall alerts rules")
 	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
+}
+
+func uncheckedRemarks(all []problems.Unchecked) (lines []string) {
+	for _, u := range all {
+		var types []string
+		for _, t := range u.Types {
+			types = append(types, string(t))
+		}
+		lines = append(lines, fmt.Sprintf("Not fully checked (%s): %s", strings.Join(types, ", "), sentence(u.Why)))
+	}
+	return lines
 }
 
 // isMainCheck reports whether the states of pods could not be checked.

@@ -122,6 +122,9 @@ func (o *options) tableLines(r report) (lines []string) {
 		header, rows := l.lines(t)
 		if !l.bare {
 			above := wrap(t.title, l.width)
+			if t.command != "" {
+				above = append(above, gap+printable(t.command))
+			}
 			if header != "" {
 				above = append(above, o.paint(bold, header))
 			}

@@ -13,6 +13,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -22,6 +23,8 @@ type revisions struct {
 	*workloads
 	// Rule states how the recommendations are computed.
 	Rule string `json:"recommendationRule"`
+	// Health is the current state of the workload. It is nil for a period in the past.
+	Health *apiv1.WorkloadHealth `json:"health,omitempty"`
 	// byRevision gives CSV a line for each container of each revision.
 	byRevision bool
 }
@@ -124,7 +127,7 @@ func (r *revisions) tables() []table {
 			[]string{c.Name, "cpu", millicores(c.Requests.CPU), millicores(to.Requests.CPU), millicores(c.Limits.CPU), millicores(to.Limits.CPU), "-"},
 			[]string{c.Name, "memory", mebibytes(c.Requests.Memory), mebibytes(to.Requests.Memory), mebibytes(c.Limits.Memory), mebibytes(to.Limits.Memory), strconv.Itoa(c.OOMKills)})
 	}
-	return []table{{title: workloadHealth(&w)}, past, revisionTraffic(w), {title: strings.Join(w.TrafficNotes, " ")}, {title: w.Verdict}, advice}
+	return append(workloadState(&w, r.Health, r.now), past, revisionTraffic(w), table{title: strings.Join(w.TrafficNotes, " ")}, table{title: w.Verdict}, advice)
 }
 
 func revisionName(v client.Revision) string {

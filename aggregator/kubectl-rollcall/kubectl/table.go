@@ -22,7 +22,9 @@ const (
 // A table is a part of a report for people.
 type table struct {
 	// title is a sentence above the table. It is optional.
-	title   string
+	title string
+	// command follows the title. It is never wrapped, so that it can be copied.
+	command string
 	columns []column
 	rows    [][]string
 	// needsHeader omits the table for the scripts that use --no-headers, which would mistake its rows for those of another.

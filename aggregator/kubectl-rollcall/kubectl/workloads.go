@@ -105,7 +105,11 @@ func newWorkloads(o *options) *cobra.Command {
 					return readSplit(ctx, c, r, by)
 				}
 				if len(args) > 0 {
-					return &revisions{r, resp.RecommendationRule, byRevision}, nil
+					one := &revisions{workloads: r, Rule: resp.RecommendationRule, byRevision: byRevision}
+					if p.at == "" && len(r.Items) > 0 {
+						one.Health, err = readHealth(ctx, c, &r.Items[0])
+					}
+					return one, err
 				}
 				r.order(sort)
 				return r, nil

@@ -1,0 +1,197 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+)
+
+// maxWorkloads is the most that the API returns.
+const maxWorkloads = 1000
+
+// newHealth returns the command that lists the current state of workloads.
+func newHealth(o *options) *cobra.Command {
+	var all bool
+	var search string
+	var limit uint
+	c := &cobra.Command{Use: "health", Short: "List the state of each workload now, worst first", Args: cobra.NoArgs,
+		Long: "List the state of each workload now, worst first: its problems, its ready pods,\n" +
+			"its HTTP or gRPC requests in the last 5 minutes, the restarts of its current\n" +
+			"pods, its last rollout and its autoscaler. Without -n, it covers the cluster.",
+		Example: "  kubectl rollcall health\n  kubectl rollcall health -n shop -o wide",
+		RunE: func(c *cobra.Command, _ []string) error {
+			if limit == 0 || limit > maxWorkloads {
+				return fmt.Errorf("--limit %d: must be from 1 to %d", limit, maxWorkloads)
+			}
+			namespace := o.selectedNamespace(all)
+			q := url.Values{"limit": {fmt.Sprint(limit)}, "q": {strings.ToLower(search)}, "timeout": {"30s"}}
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
+				resp, err := c.Get(ctx, below("health", namespace), q)
+				if err != nil {
+					return nil, err
+				}
+				covered := coverage{current: resp.Coverage}
+				return &overview{
+					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, RolloutsSince: resp.RolloutsSince,
+					Unchecked: resp.Unchecked, TrafficWarnings: resp.TrafficWarnings,
+					verdict: covered.verdict(), coverage: covered, namespace: namespace, search: search, now: o.now(),
+				}, nil
+			})
+		}}
+	fs := c.Flags()
+	fs.BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster, as without -n")
+	fs.StringVar(&search, "search", "", "list only the workloads with this text in namespace/name")
+	fs.UintVar(&limit, "limit", 100, "the most workloads to list")
+	return c
+}
+
+// An overview is a report of the workloads that are worst off. Its fields are those of [apiv1.HealthList].
+type overview struct {
+	Items           []apiv1.WorkloadHealth `json:"items"`
+	Total           int                    `json:"total"`
+	Critical        int                    `json:"critical"`
+	Warning         int                    `json:"warning"`
+	RolloutsSince   int64                  `json:"rolloutsSince,omitempty"`
+	Unchecked       []problems.Unchecked   `json:"unchecked,omitempty"`
+	TrafficWarnings []string               `json:"trafficWarnings,omitempty"`
+	verdict
+
+	coverage          coverage
+	namespace, search string
+	now               time.Time
+}
+
+// objects implements [objectList].
+func (r *overview) objects() (all []namedObject) {
+	for _, w := range r.Items {
+		all = append(all, namedObject{w.Kind, w.Namespace, w.Name})
+	}
+	return all
+}
+
+func (r *overview) tables() []table {
+	t := table{columns: []column{
+		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "WORKLOAD"}, {title: "PROBLEM"}, {title: "READY"},
+		{title: "REQUESTS/S", rank: 4}, {title: "ERRORS", rank: 1, forScripts: true}, {title: "P95", rank: 3}, {title: "RESTARTS", rank: 2},
+		{title: "ROLLOUT", rank: 5}, {title: "AUTOSCALER", rank: 6}, {title: "VERSION", rank: 7}, {title: "SEVERITY", rank: onlyWide},
+	}}
+	for i := range r.Items {
+		w := &r.Items[i]
+		row := []string{w.Namespace, reference(w.Kind, w.Name), problemCell(w.Problems), readyCell(w.Readiness)}
+		row = append(row, trafficCells(w)...)
+		row = append(row, cmp.Or(countField(w.Restarts), "?"), clock(w.LastRollout, r.now), autoscalerCell(w.Autoscalers), versionOf(w), cmp.Or(string(w.Severity()), "-"))
+		t.rows = append(t.rows, row)
+	}
+	return []table{t}
+}
+
+// problemCell returns the type of the worst problem, and the number of the others.
+func problemCell(all []problems.Problem) string {
+	if len(all) == 0 {
+		return "-"
+	}
+	if len(all) == 1 {
+		return string(all[0].Type)
+	}
+	return fmt.Sprintf("%s+%d", all[0].Type, len(all)-1)
+}
+
+// trafficCells returns the rate, the errors and the latency of a workload.
+func trafficCells(w *apiv1.WorkloadHealth) []string {
+	switch t := w.Traffic; {
+	case t != nil:
+		return []string{perSecond(t.PerSecond), figure(t.ErrorRatio, apiv1.FormatRatio), t.P95Bound + figure(t.P95, apiv1.FormatSeconds)}
+	case w.TrafficUnread:
+		return []string{"?", "?", "?"}
+	}
+	return []string{"-", "-", "-"}
+}
+
+// autoscalerCell returns the desired and the most pods of the first autoscaler.
+func autoscalerCell(all []health.Autoscaler) string {
+	switch {
+	case len(all) == 0:
+		return "-"
+	case all[0].Desired != nil:
+		return fmt.Sprintf("%d/%d", *all[0].Desired, all[0].MaxReplicas)
+	case all[0].Trouble != "":
+		return "failing"
+	}
+	return "inactive"
+}
+
+// versionOf returns the tag of a workload's first image.
+func versionOf(w *apiv1.WorkloadHealth) string {
+	if len(w.Images) == 0 {
+		return "-"
+	}
+	return tag(w.Images[0])
+}
+
+// countField returns "" for an unknown number.
+func countField(n *int) string {
+	if n == nil {
+		return ""
+	}
+	return strconv.Itoa(*n)
+}
+
+func (r *overview) remarks() (lines []string) {
+	switch {
+	case r.Total > len(r.Items):
+		lines = append(lines, fmt.Sprintf("Only the first %d of %d workloads are listed; see --limit. In all, problems were found in %d.", len(r.Items), r.Total, r.Critical+r.Warning))
+	case r.Total == 0 && r.search != "":
+		lines = append(lines, fmt.Sprintf("No known workload in %s has %q in its name.", scope(r.namespace), r.search))
+	case r.Total == 0:
+		lines = append(lines, "No workload is known in "+scope(r.namespace)+".")
+	}
+	unread := slices.DeleteFunc(slices.Clone(r.Items), func(w apiv1.WorkloadHealth) bool { return !w.TrafficUnread })
+	if len(unread) > 0 {
+		lines = append(lines, "The requests of "+obs.Count(len(unread), "workload")+" could not be read.")
+	}
+	for _, warning := range r.TrafficWarnings {
+		lines = append(lines, "Some requests may be missing: "+warning+".")
+	}
+	lines = append(lines, uncheckedRemarks(r.Unchecked)...)
+	return append(lines, r.coverage.remarks(r.now.Location())...)
+}
+
+func (r *overview) records() [][]string {
+	rows := [][]string{{
+		"namespace", "kind", "name", "severity", "problems", "ready", "desired", "requestsPerSecond", "errorRatio", "latencyP95", "latencyP95Bound",
+		"requestsUnread", "restarts", "lastRestart", "lastRollout", "images", "autoscaler", "autoscalerDesired", "autoscalerMin", "autoscalerMax", "autoscalerTrouble",
+	}}
+	for i := range r.Items {
+		w := &r.Items[i]
+		var types []string
+		for _, p := range w.Problems {
+			types = append(types, string(p.Type))
+		}
+		served := make([]string, 4)
+		if t := w.Traffic; t != nil {
+			served = []string{decimal(&t.PerSecond), decimal(t.ErrorRatio), decimal(t.P95), t.P95Bound}
+		}
+		scaled := make([]string, 5)
+		if len(w.Autoscalers) > 0 {
+			a := w.Autoscalers[0]
+			scaled = []string{a.Name, countField(a.Desired), strconv.Itoa(a.MinReplicas), strconv.Itoa(a.MaxReplicas), a.Trouble}
+		}
+		names := []string{w.Namespace, string(w.Kind), w.Name, string(w.Severity()), strings.Join(types, " ")}
+		past := []string{strconv.FormatBool(w.TrafficUnread), countField(w.Restarts), unix(w.LastRestart), unix(w.LastRollout), strings.Join(w.Images, " ")}
+		rows = append(rows, slices.Concat(names, readyFields(w.Readiness), served, past, scaled))
+	}
+	return rows
+}

@@ -43,9 +43,9 @@ type Config struct {
 	ExternalURL string
 	// Labels are added to each notification that lacks them, like Prometheus' external labels.
 	Labels map[string]string
-	// Backfill makes the manager start with a few evaluations over this much of the past, so that a
-	// demonstration has alerts at once. It has no flag, because conditions may change between them.
-	Backfill time.Duration
+	// Backfill has past times, in order, for which the manager evaluates the rules at its start. A demonstration then
+	// has alerts and their history at once. It has no flag, because conditions may change between these times.
+	Backfill []time.Time
 	// Dial connects to Alertmanagers and receivers. If it is nil, a [net.Dialer] does.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }

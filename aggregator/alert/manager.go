@@ -22,8 +22,6 @@ const (
 	pollEvery = 5 * time.Second
 	// maxUnloaded is how long stored alerts wait for a rule whose source fails to load.
 	maxUnloaded = time.Hour
-	// backfillSteps is the number of intervals into which [Config.Backfill] is divided. Each costs an evaluation.
-	backfillSteps = 4
 )
 
 // An Evaluator runs the queries of rules. [promql.Evaluator] implements it.
@@ -157,7 +155,9 @@ func (m *Manager) Run(ctx context.Context) {
 	m.load(ctx)
 	m.publish()
 	m.incomplete.Store(m.env.Store != nil && !m.store.restored)
-	m.record(m.started.Add(-m.env.Delay))
+	if len(m.cfg.Backfill) == 0 { // Otherwise the history begins with the backfill.
+		m.record(m.started.Add(-m.env.Delay))
+	}
 	m.restored.Store(true)
 	m.backfill(ctx)
 	m.publish()

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
@@ -9,7 +10,7 @@ import (
 
 // backfill runs the evaluations of [Config.Backfill].
 func (m *Manager) backfill(ctx context.Context) {
-	if m.cfg.Backfill <= 0 {
+	if len(m.cfg.Backfill) == 0 {
 		return
 	}
 	for _, r := range m.rules {
@@ -18,11 +19,11 @@ func (m *Manager) backfill(ctx context.Context) {
 		}
 	}
 	now := m.started.Add(-m.env.Delay)
-	m.started = now.Add(-m.cfg.Backfill - m.cfg.Interval)
-	for left := backfillSteps; left >= 0; left-- {
-		m.evaluateUnlessReplaced(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
+	m.started = m.cfg.Backfill[0].Add(-m.cfg.Interval)
+	for _, at := range append(slices.Clone(m.cfg.Backfill), now) {
+		m.evaluateUnlessReplaced(ctx, m.due(at))
+		m.record(at)
 	}
-	m.record(now)
 }
 
 // align returns the last multiple of interval since the Unix epoch that is not after t.

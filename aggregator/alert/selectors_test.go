@@ -103,7 +103,7 @@ func TestBackfillChecksNoSelectorsInThePast(t *testing.T) {
 			}
 		}}
 		rules := rulesOf(rule.Rule{Alert: "A", Expr: `kube_pod_info{namespace="a"}`})
-		start(t, Config{Backfill: time.Hour}, Env{Rules: rules, Evaluator: evaluator}, new(inbox))
+		start(t, Config{Backfill: []time.Time{time.Now().Add(-time.Hour), time.Now().Add(-30 * time.Minute)}}, Env{Rules: rules, Evaluator: evaluator}, new(inbox))
 		after(1)
 		if steps.Load() == 0 {
 			t.Error("the selector was never checked")

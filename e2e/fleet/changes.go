@@ -42,6 +42,9 @@ func newFeed(f *Fleet, recorder *changelog.Recorder, withPast bool) *feed {
 	for _, kind := range kinds {
 		d.recorder.ReplaceAt(kind, d.next, nil)
 	}
+	if f.story != nil { // The backfill of alerts records their past.
+		d.recorder.ReplaceAt(state.KindAlert, d.next, nil)
+	}
 	d.catchUp()
 	if !withPast {
 		list(d.recorder, recorder, kinds)

@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -31,6 +34,9 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		if err != nil {
 			return app.Services{}, err
 		}
+		if c.fleet.story != nil {
+			b.Ready.Add("story", func() error { return hasRequests(b.Evaluator) })
+		}
 		handover, err := handoverServer(ctx, env, b)
 		return app.Services{Work: work, Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}, handover}}, err
 	}}
@@ -48,4 +54,13 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		work = append(work, watch)
 	}
 	return conn, nil
+}
+
+// hasRequests returns an error until the agents of a story have reported the metrics of its applications. The first checks of
+// requests would otherwise skip them, although they have a past.
+func hasRequests(e *promql.Evaluator) error {
+	if !e.Scraped().Has("", story.RequestsMetric) {
+		return errors.New("no agent has reported the metrics of the applications")
+	}
+	return nil
 }

@@ -11,13 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// storyRetention covers a story's history. That begins an hour before the last 03:12, which is up to
+// storyRetention covers a story's history. That begins at most an hour before the last 03:12, which is up to
 // 25 hours ago.
 const storyRetention = 27 * time.Hour
-
-// storyAlerts is how long before the start the alerts of a story begin to be evaluated. It exceeds the
-// longest wait of an alert that must be firing by then.
-const storyAlerts = 32 * time.Minute
 
 // storySlot is the length of a story's slots, in seconds.
 const storySlot = int64(story.Resolution / time.Second)
@@ -90,7 +86,8 @@ func (f *Fleet) explainStory(out io.Writer) {
 The cluster and its day of history are simulated. Find out:
   What is wrong right now?
   Who caused the spike 20 minutes ago?
-  What happened at 03:12?
+  What happened at 03:12, and which alerts fired?
+  Which service fails most, and why does encoder not scale?
   Did the rollout of checkout make it worse?
 The answers are at http://%v/story
 

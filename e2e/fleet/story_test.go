@@ -109,19 +109,24 @@ func checkStory(r *running) {
 		if a.State == "pending" && a.Labels.Get("alertname") == "WorkloadDown" {
 			continue
 		}
-		// This alert has no backfill, so it begins up to two minutes after the others.
-		if a.Labels.Get("alertname") == "WorkloadRolloutRegressed" {
+		// These alerts have no backfill, so they begin up to two minutes after the others.
+		if slices.Contains([]string{"WorkloadRolloutRegressed", "WorkloadRequestsFailing"}, a.Labels.Get("alertname")) {
 			continue
 		}
 		firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
 	}
 	if want := []string{
 		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
-		"firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
+		"firing AutoscalerFailing encoder", "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
 		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing ScrapeTargetDown ",
 		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing Watchdog ",
 	}; !slices.Equal(firing, want) {
 		t.Errorf("the alerts are %q, want %q", firing, want)
+	}
+
+	night := body(t, fmt.Sprintf("%s/api/v1/alerts/history?start=%d&end=%d", r.url(), died.At, died.To))
+	if !strings.Contains(night, "NodeNotReady") || strings.Contains(night, "warnings") {
+		t.Errorf("the alerts of the night are %s", night)
 	}
 
 	if rules := body(t, r.url()+"/api/v1/rules"); strings.Contains(rules, `"warning":`) {

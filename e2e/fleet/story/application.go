@@ -1,6 +1,7 @@
 package story
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -19,6 +20,9 @@ type handler struct {
 	perSecond, failing float64
 	// median is that of the durations of the successful requests, in seconds. Their distribution is log-normal.
 	median float64
+	// From the time outage on, the share failingInOutage of the other requests fails too. outage is 0 without one.
+	outage          int64
+	failingInOutage float64
 }
 
 // A bucket is one of the histogram of durations. label is its bound as Prometheus stores it.
@@ -55,6 +59,9 @@ type handlerLoad struct {
 	// succeeded has the successful requests of each bucket alone. A load's cores are requests per second here.
 	succeeded []load
 	failed    load
+	// outage and failingInOutage are as in [handler].
+	outage          int64
+	failingInOutage float64
 }
 
 // Applications returns the pods with metrics that the node ever has.
@@ -84,7 +91,7 @@ func (p *pod) loadOf(h handler) handlerLoad {
 	requests := func(share float64, name string) load {
 		return load{cores: share * h.perSecond, daily: own.daily, peak: own.peak, seed: hash(p.UID, h.path, name)}
 	}
-	l := handlerLoad{path: h.path, failed: requests(h.failing, "failed")}
+	l := handlerLoad{path: h.path, failed: requests(h.failing, "failed"), outage: cmp.Or(h.outage, never), failingInOutage: h.failingInOutage}
 	below := 0.0
 	for _, b := range buckets() {
 		within := h.shareWithin(b.bound)
@@ -103,34 +110,61 @@ func (a *Application) Listens(t int64) bool {
 // Metrics reports the application's series at a time at which it listens. They are always the same, in the same order.
 func (a *Application) Metrics(t int64, add AddFunc) {
 	start := a.container.runs[a.container.runAt(t)].start
-	// Each series is a sum of these counts, so that none ever falls.
-	count := func(l *load) float64 { return math.Floor(l.cpuSeconds(t) - l.cpuSeconds(start)) }
-	totals := make([]float64, len(a.handlers))
+	all := make([]tally, len(a.handlers))
 	for i, h := range a.handlers {
-		totals[i] = h.addDurations(count, add)
+		all[i] = h.tally(start, t)
+		all[i].addDurations(h.path, add)
 	}
 	for i, h := range a.handlers {
-		failed := count(&h.failed)
-		add(RequestsMetric, totals[i]-failed, "code", "200", "handler", h.path)
-		add(RequestsMetric, failed, "code", "500", "handler", h.path)
+		add(RequestsMetric, all[i].total()-all[i].failed, "code", "200", "handler", h.path)
+		add(RequestsMetric, all[i].failed, "code", "500", "handler", h.path)
 	}
 }
 
-// addDurations reports the histogram, and returns its count.
-func (h *handlerLoad) addDurations(count func(*load) float64, add AddFunc) (total float64) {
-	var seconds, below float64
+// A tally counts the requests of a handler. Each series is a sum of these counts, so that none ever falls.
+type tally struct {
+	// succeeded has those of each bucket alone.
+	succeeded []float64
+	failed    float64
+}
+
+// tally counts the requests between two times.
+func (h *handlerLoad) tally(from, to int64) tally {
+	between := func(l *load, from, to int64) float64 { return l.cpuSeconds(to) - l.cpuSeconds(from) }
+	t := tally{failed: math.Floor(between(&h.failed, from, to))}
+	for i := range h.succeeded {
+		var lost float64
+		if to > h.outage {
+			lost = h.failingInOutage * between(&h.succeeded[i], max(from, h.outage), to)
+		}
+		t.succeeded = append(t.succeeded, math.Floor(between(&h.succeeded[i], from, to)-lost))
+		t.failed += math.Floor(lost)
+	}
+	return t
+}
+
+func (t tally) total() float64 {
+	total := t.failed
+	for _, n := range t.succeeded {
+		total += n
+	}
+	return total
+}
+
+// addDurations reports the histogram.
+func (t tally) addDurations(path string, add AddFunc) {
+	var total, seconds, below float64
 	for i, b := range buckets() {
-		n := count(&h.succeeded[i])
-		if i == len(h.succeeded)-1 { // A request fails by a timeout.
-			n += count(&h.failed)
+		n := t.succeeded[i]
+		if i == len(t.succeeded)-1 { // A request fails by a timeout.
+			n += t.failed
 		}
 		total += n
 		seconds += n * (below + b.bound) / 2
 		below = b.bound
-		add(DurationMetric+"_bucket", total, "handler", h.path, "le", b.label)
+		add(DurationMetric+"_bucket", total, "handler", path, "le", b.label)
 	}
-	add(DurationMetric+"_bucket", total, "handler", h.path, "le", "+Inf")
-	add(DurationMetric+"_sum", seconds, "handler", h.path)
-	add(DurationMetric+"_count", total, "handler", h.path)
-	return total
+	add(DurationMetric+"_bucket", total, "handler", path, "le", "+Inf")
+	add(DurationMetric+"_sum", seconds, "handler", path)
+	add(DurationMetric+"_count", total, "handler", path)
 }

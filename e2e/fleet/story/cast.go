@@ -51,6 +51,7 @@ func (s *Story) addHealthy() {
 	catalog := s.deploy(state.KindDeployment, "shop", "catalog", []int{3, 4},
 		template{"catalog", "v3.2.0", size{0.2, 768 * mi}, size{1, 1536 * mi}, s.serving(0.13, 620*mi)})
 	catalog.serve(handler{path: "/products", perSecond: 60, failing: 0.0005, median: 0.03})
+	catalog.autoscaler = &autoscaler{minimum: 2, maximum: 6, metric: "cpu", targetType: "utilization", target: 100, failed: never}
 	kafka := s.deploy(state.KindStatefulSet, "data", "kafka", []int{2},
 		template{"kafka", "4.0.0", size{0.25, 2 * gi}, size{0, 3 * gi}, steady(0.14, 1700*mi)})
 	kafka.pods[0].volume = &volume{claim: "data-kafka-0", capacity: 100 * gi, used: 0.38, perDay: 0.002, at: s.Now}

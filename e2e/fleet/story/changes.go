@@ -26,6 +26,9 @@ func (s *Story) index() {
 		for _, p := range w.pods {
 			times = append(times, p.times()...)
 		}
+		if w.autoscaler != nil && w.autoscaler.failed != never {
+			times = append(times, w.autoscaler.failed)
+		}
 		for i := range times {
 			times[i] = max(times[i], s.Begin)
 		}
@@ -54,6 +57,9 @@ func (s *Story) Changes(t int64) (all []Change) {
 	for _, m := range within(s.moments, t, func(m moment) int64 { return m.at }) {
 		w := m.workload
 		add(w.Ref, life{w.created, never}, func() *state.Object { return w.object(t) })
+		if w.autoscaler != nil {
+			add(w.autoscalerRef(), life{w.created, never}, func() *state.Object { return w.autoscalerObject(t) })
+		}
 		for _, r := range w.revisions {
 			if r.owner != w.Ref {
 				add(r.owner, r.life, func() *state.Object { return w.controller(t, r) })

@@ -7,7 +7,9 @@
 //	story.go        the timeline
 //	cast.go         the nodes and the healthy workloads
 //	incidents.go    the incidents of workloads
+//	autoscaler.go   the autoscalers, of which one is stuck
 //	outage.go       the node that dies
+//	evaluations.go  the times for which the history of alerts is computed
 //	load.go         usage as a function of time
 //	scrape.go       the samples of a node; summary.go has them in the kubelet's format
 //	series.go       the labelled series of a node

@@ -16,6 +16,8 @@ func (s *Story) addIncidents() {
 	s.addCrashLoop()
 	s.addPending()
 	s.addThrottling()
+	s.addFailingRequests()
+	s.addStuckAutoscaler()
 
 	p := s.deploy(state.KindDeployment, "shop", "recommender", []int{1, 3},
 		template{"recommender", "v0.9.4", size{1, 3 * gi}, size{2, 4 * gi}, s.serving(0.04, 310*mi)}).pods[0]
@@ -136,6 +138,18 @@ func (s *Story) addThrottling() {
 	from := s.Now - 200*minute
 	p.burst(burst{from: from, full: from + 5*minute, until: never, end: never, cores: 0.16, throttled: 0.76})
 	s.report(p, Incident{Name: "throttled", At: from, From: from, Summary: "thumbnailer reaches its CPU limit of 200m in 80 % of the scheduler's periods."})
+}
+
+// addFailingRequests adds an application whose dependency has failed. Its pods stay ready, and it has had no rollout.
+func (s *Story) addFailingRequests() {
+	w := s.deploy(state.KindDeployment, "shop", "shipping", []int{1},
+		template{"shipping", "v2.7.0", size{0.05, 96 * mi}, size{0, 192 * mi}, steady(0.03, 75*mi)})
+	from := s.Now - 14*minute
+	w.serve(
+		handler{path: "/rates", perSecond: 8, failing: 0.001, median: 0.08, outage: from, failingInOutage: 0.9},
+		handler{path: "/track", perSecond: 5, failing: 0.001, median: 0.03},
+	)
+	s.report(w.pods[0], Incident{Name: "failing_requests", At: from, From: from, Summary: "The endpoint /rates of shipping fails 90 % of its requests, without a rollout."})
 }
 
 // addPending adds a pod that fits on no node.

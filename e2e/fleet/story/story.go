@@ -41,7 +41,7 @@ type Story struct {
 // An Incident is something that a user of the demo can find out.
 type Incident struct {
 	// Name is one of leak, rollout, nightly_job, overprovisioned, node_died, spike, crash_loop, pending,
-	// near_limit, volume_full, hot_node and throttled.
+	// near_limit, volume_full, hot_node, throttled, failing_requests and stuck_autoscaler.
 	Name    string `json:"name"`
 	Summary string `json:"summary"`
 	// At is the time of the incident, or its last time before the demo started. From and To are the
@@ -64,8 +64,8 @@ type Incident struct {
 func New(now time.Time) *Story {
 	s := &Story{Now: model.SlotOf(now, Resolution), zone: now.Location()}
 	died := s.lastAt(3, 12, s.Now-minOutage)
-	// A query of a whole day needs some minutes before it, and so does the outage.
-	s.Begin = min(s.Now-day-15*minute, died-hour)
+	// A comparison of the last hour with the day before needs some minutes before it, and so does the outage.
+	s.Begin = min(s.Now-day-hour-15*minute, died-hour)
 	s.addNodes()
 	s.addHealthy()
 	s.addIncidents()

@@ -10,11 +10,13 @@ import (
 // A workload is a Deployment, StatefulSet, DaemonSet, Job or CronJob.
 type workload struct {
 	state.Ref
-	created   int64
-	replicas  int    // of a Deployment or a StatefulSet
-	schedule  string // of a CronJob
-	revisions []*revision
-	pods      []*pod // of all times
+	created    int64
+	replicas   int         // of a Deployment or a StatefulSet, at first
+	scaledUp   []int64     // the times at which it got another replica
+	autoscaler *autoscaler // nil without one
+	schedule   string      // of a CronJob
+	revisions  []*revision
+	pods       []*pod // of all times
 }
 
 // A revision is a pod template, and the controller of its pods: a ReplicaSet, a Job, or the workload.
@@ -159,7 +161,7 @@ func (w *workload) object(t int64) *state.Object {
 	case state.KindDeployment:
 		const prefix = "kube_deployment_"
 		s.add(float64(number), prefix, "metadata_generation", "status_observed_generation")
-		s.add(float64(w.replicas), prefix, "spec_replicas")
+		s.add(w.replicasAt(t), prefix, "spec_replicas")
 		s.add(all.active, prefix, "status_replicas")
 		s.add(all.ready, prefix, "status_replicas_available", "status_replicas_ready")
 		s.add(all.active-all.ready, prefix, "status_replicas_unavailable")

@@ -50,10 +50,15 @@ func testTenant(b *tab, f *fleet) {
 	}
 	b.open(f.tenants + "/#/workloads" + address)
 	b.rows()
-	eval[any](b, `URL.createObjectURL = file => { file.text().then(text => { window.csv = text; }); return "#/workloads`+address+`"; }; document.querySelector("#verdict a").click()`)
+	eval[any](b, `URL.createObjectURL = file => { file.text().then(text => { window.csv = text; }); return "#/workloads`+address+`"; }; document.querySelector("#containers .csv").click()`)
 	await(b, `typeof csv`, "string")
 	if csv := eval[string](b, `csv`); !strings.HasPrefix(csv, "namespace,") || !strings.Contains(csv, "\nshop,") || strings.Contains(csv, "\nbatch,") {
 		b.t.Errorf("the file has %.300s", csv)
+	}
+	b.open(f.tenants + "/#/health")
+	b.shows("#health", "in shop")
+	if shown := eval[string](b, text("main")); strings.Contains(shown, "batch") || strings.Contains(shown, "may not see nodes") {
+		b.t.Errorf("a tenant of shop sees %s", shown)
 	}
 	b.open(f.tenants + "/#/node/node-1")
 	await(b, `document.querySelector("main [role=alert]").innerText.startsWith("You may not see nodes")`, true)

@@ -33,7 +33,7 @@ func testEndpoint(b *tab, s *story) {
 	b.shows(errorChart+" .legend", "500")
 	b.shows(latencyChart, "It has no status")
 
-	visit(b, s.page+"/#/workloads/shop")
+	visit(b, s.page+"/#/workloads/shop"+rollout.around())
 	b.shows("#served tbody tr", rollout.Workload.Name, "/s", "%")
 	visit(b, s.page+s.incident("leak").workloadPath())
 	b.shows("#traffic", "To see requests, errors and latency")
@@ -69,7 +69,7 @@ func testVerdictOnce(b *tab, s *story) {
 	defer b.open("about:blank")
 	for _, test := range []struct{ name, server, shownIn string }{
 		{"with a problem", s.page, "#problems"},
-		{"with other figures in the problem", s.replacing(` ms."`, `1 ms."`), "#problems"},
+		{"with other figures in the problem", s.replacing(` ms. Most of the new errors and the added time are at /payment."`, `1 ms. Most of the new errors and the added time are at /payment."`), "#problems"},
 		{"without a problem", s.replacing(`"problems":[`, `"problems":[],"ignored":[`), "#verdict"},
 	} {
 		visit(b, test.server+s.incident("rollout").workloadPath()+"?range=24h")

@@ -73,15 +73,16 @@ func testWorkloads(b *tab, f *fleet) {
 	})()`); rows != containers {
 		b.t.Errorf("%d rows, want %d", rows, containers)
 	}
-	// The link leads to the same as a table.
-	eval[any](b, `{ fetch(document.querySelector("#verdict a").href).then(answer => answer.text()).then(text => { window.csv = text; }); }`)
+	eval[any](b, `URL.createObjectURL = file => { file.text().then(text => { window.csv = text; }); return "#/workloads`+address+`"; }; document.querySelector("#containers .csv").click()`)
 	await(b, `typeof csv`, "string")
 	table, err := csv.NewReader(strings.NewReader(eval[string](b, `csv`))).ReadAll()
 	if err != nil || len(table) != containers+1 {
 		b.t.Fatalf("%d lines, %v", len(table), err)
 	}
 	first := answer.Workloads[0]
-	if column := slices.Index(table[0], "memoryMax"); table[1][2] != first.Name || table[1][column] != strconv.FormatUint(first.Containers[0].Max.Memory, 10) {
-		b.t.Errorf("%q, want %+v", table[:2], first)
+	row := slices.IndexFunc(table, func(row []string) bool { return row[2] == first.Name && row[3] == first.Containers[0].Name })
+	column := slices.Index(table[0], "memoryHighest")
+	if row < 0 || table[row][column] != strconv.FormatUint(first.Containers[0].Max.Memory, 10) {
+		b.t.Errorf("%q, want %+v", table, first)
 	}
 }

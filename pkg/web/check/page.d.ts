@@ -6,6 +6,7 @@ declare global {
   type Coverage = Schemas['Coverage'];
   type Problem = Schemas['Problems']['problems'][number];
   type Workload = Schemas['Workload'];
+  type WorkloadHealth = Schemas['Healths']['health'][number];
   type WorkloadContainer = Workload['containers'][number];
   type Traffic = NonNullable<Workload['traffic']>;
   type Growth = NonNullable<Schemas['Volume']['growth']>;

@@ -1,5 +1,4 @@
 // Queries to the server. URLs are relative, so that the page works under any path.
-import { h } from './dom.js';
 import { day } from './state.js';
 import { headers } from './token.js';
 
@@ -109,16 +108,3 @@ export const period = ({ start, end, seconds }) => start ? { start, end } : { wi
 
 // getDebug returns the JSON of a debug page. It throws an APIError.
 export const getDebug = (path, signal) => request(`debug/${path}?format=json`, signal);
-
-// download handles clicks on file links, because browsers do not send the token
-// with them.
-export async function download(event) {
-  const { href, download } = event.currentTarget;
-  if (!headers().Authorization) return;
-  event.preventDefault();
-  const response = await fetch(href, { headers: headers() });
-  if (!response.ok) return location.reload(); // the reloaded page shows the error
-  const file = URL.createObjectURL(await response.blob());
-  h('a', { href: file, download }).click();
-  URL.revokeObjectURL(file);
-}

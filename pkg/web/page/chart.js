@@ -33,7 +33,7 @@ export class Chart {
 
   // show draws one value for each step of history, which is {first, last, step,
   // size, coverage}.
-  //   - lines are {label, color, values}. A line is dotted if it has isDotted, or where its certain(i)
+  //   - lines are {label, color, values, width}. A line is dotted if it has isDotted, or where its certain(i)
   //     is false, and may have its own history. One without a label is only drawn.
   //     One with hasEnded has no value in the legend.
   //   - bands are {label, href, color, values}, stacked with the first on top.

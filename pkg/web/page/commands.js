@@ -30,13 +30,19 @@ export function copyButton(text, label) {
 }
 
 /**
+ * @param {string} command a line for a shell
+ * @returns {HTMLElement} the command, with a button that copies it
+ */
+export function copyable(command) {
+  const text = h('code', {}, command);
+  return h('p', { class: 'command' }, text, copyButton(text, 'Copy'));
+}
+
+/**
  * @param {...string} words
  * @returns {HTMLElement} a kubectl command, with a button that copies it
  */
-export function kubectl(...words) {
-  const text = h('code', {}, ['kubectl', ...words].map(quote).join(' '));
-  return h('p', { class: 'command' }, text, copyButton(text, 'Copy'));
-}
+export const kubectl = (...words) => copyable(['kubectl', ...words].map(quote).join(' '));
 
 /**
  * @param {Schemas['Pod']} pod

@@ -14,7 +14,7 @@ const field = $('when').querySelector('input');
 const views = [
   { name: node ? 'Node' : 'Cluster', kinds: [], served: true },
   { name: 'Alerts', kinds: ['alerts'], served: !node },
-  { name: 'Workloads', kinds: ['workloads', 'workload'], served: states, time: adviceRange },
+  { name: 'Workloads', kinds: ['health', 'workloads', 'workload'], served: states },
   { name: 'Events', kinds: ['events'], served: states },
   { name: 'Targets', kinds: ['targets'], served: scrapes },
   { name: 'Query', kinds: ['query'], served: !node },
@@ -27,7 +27,7 @@ export function trail(path) {
   if (kind === 'pod' || kind === 'workload') return [{ path: ['ns', names[0]], name: names[0] }, { path, name: names.at(-1) }];
   if (kind === 'alerts') return [...names.map(name => ({ path: ['ns', name], name })), { path, name: 'Alerts' }];
   if (kind !== 'debug') {
-    const view = views.find(({ kinds }) => kinds[0] && kinds[0] === kind), name = names[0] ?? (view ? '' : node);
+    const view = views.find(({ kinds }) => kinds.includes(kind)), name = names[0] ?? (view ? '' : node);
     return [view && { path: [kind], name: view.name }, name && { path, name }].filter(Boolean);
   }
   const above = names[0] === 'nodes' ? [{ path: ['node', names[1]], name: names[1] }, { path: path.slice(0, 3), name: pages }] : [{ path: ['debug'], name: pages }];
@@ -44,7 +44,7 @@ export function showHeader() {
   const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
   $('views').replaceChildren(...views.map(view =>
     h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time: view.time?.() ?? time }), 'aria-current': view === current ? 'true' : null }, view.name)));
-  $('ranges').hidden = $('when').hidden = ['debug', 'targets'].includes(kind);
+  $('ranges').hidden = $('when').hidden = ['debug', 'targets', 'health'].includes(kind);
   $('ranges').replaceChildren(...offeredRanges().map(({ range, seconds }, i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;

@@ -1,9 +1,8 @@
 // @ts-check
-// The readiness and the autoscalers of workloads.
-import { h } from './dom.js';
+// The readiness, the version and the autoscalers of workloads, in words.
 
 /** @typedef {{ready: number, desired: number}} Readiness */
-/** @typedef {{name: string, minReplicas: number, maxReplicas: number, trouble?: string}} Autoscaler */
+/** @typedef {NonNullable<WorkloadHealth['autoscalers']>[number]} Autoscaler */
 
 /** @param {Readiness} [readiness] it is absent if it is unknown */
 export const lacksPods = readiness => Boolean(readiness && readiness.ready < readiness.desired);
@@ -12,28 +11,29 @@ export const lacksPods = readiness => Boolean(readiness && readiness.ready < rea
 export const readyText = readiness => (readiness ? `${readiness.ready} of ${readiness.desired} ready` : '');
 
 /**
- * @param {Readiness} readiness
- * @returns {Child}
+ * @param {Readiness} [readiness]
+ * @returns {string | undefined} the class of a readiness that lacks pods
  */
-function readinessSentence(readiness) {
-  const text = `${readyText(readiness)}. `;
-  if (!lacksPods(readiness)) return text;
-  return h('b', { class: readiness.ready ? 'warm' : 'bad' }, text);
+export function readyTone(readiness) {
+  if (!lacksPods(readiness)) return undefined;
+  return readiness?.ready ? 'warm' : 'bad';
+}
+
+/**
+ * @param {string} image
+ * @returns {string} its tag, or else the start of its digest, or else its name
+ */
+export function versionOf(image) {
+  const [reference, digest = ''] = image.slice(image.lastIndexOf('/') + 1).split('@');
+  const [name, tag] = reference.split(':');
+  return tag || digest.slice(0, 'sha256:'.length + 7) || name;
 }
 
 /**
  * @param {Autoscaler} autoscaler
- * @returns {Child}
+ * @returns {string} a few words on its state
  */
-function autoscalerSentence({ name, minReplicas, maxReplicas, trouble }) {
-  if (trouble) return h('span', { class: 'warm' }, `Its autoscaler ${name} ${trouble}. `);
-  return `Its autoscaler ${name} allows ${minReplicas} to ${maxReplicas} pods. `;
-}
-
-/**
- * @param {{readiness?: Readiness, autoscalers?: Autoscaler[]}} workload
- * @returns {Child} sentences on what is known of both
- */
-export function healthOf({ readiness, autoscalers = [] }) {
-  return [readiness ? readinessSentence(readiness) : '', autoscalers.map(autoscalerSentence)];
+export function autoscalerState({ desiredReplicas, maxReplicas, trouble }) {
+  if (desiredReplicas === undefined) return trouble ? 'failing' : 'inactive';
+  return trouble ? `at its maximum of ${maxReplicas}` : `wants ${desiredReplicas} of ${maxReplicas}`;
 }

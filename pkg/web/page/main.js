@@ -15,6 +15,7 @@ import { AlertsView } from './views/alerts.js';
 import { DebugView } from './views/debug.js';
 import { EventsView } from './views/events.js';
 import { FleetView } from './views/fleet.js';
+import { HealthView } from './views/health.js';
 import { NamespaceView } from './views/namespace.js';
 import { NodeView } from './views/node.js';
 import { PodView } from './views/pod.js';
@@ -95,6 +96,7 @@ function makeView() {
   if (kind === 'pod' && names.length === 2) return new PodView(page, ...names);
   if (kind === 'events' && !names.length) return new EventsView(page);
   if (kind === 'workload' && names.length === 3) return new WorkloadView(page, ...names);
+  if (kind === 'health' && names.length <= 1) return new HealthView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
   if (kind === 'alerts' && names.length <= 1 && !node) return new AlertsView(page, ...names);
   if (kind === 'targets' && !names.length && !node) return new TargetsView(page);

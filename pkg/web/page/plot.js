@@ -118,12 +118,12 @@ export class Plot {
     c.restore();
   }
 
-  line({ values, color: name, isDotted, certain = () => !isDotted, history = this.history }) {
+  line({ values, color: name, isDotted, width = 1.6, certain = () => !isDotted, history = this.history }) {
     const { c } = this, { first, step } = history;
     const known = i => i >= 0 && i < values.length && !Number.isNaN(values[i]) && first + i * step >= this.history.first && first + i * step <= this.history.last;
     const point = i => [this.x(first + i * step), this.y(values[i])];
     c.strokeStyle = c.fillStyle = color(name);
-    c.lineWidth = 1.6;
+    c.lineWidth = width;
     c.lineJoin = 'round';
     for (const dotted of [false, true]) {
       c.beginPath();

@@ -37,7 +37,7 @@ const labels = {
 };
 
 /** @param {string} type */
-const label = type => labels[type] ?? type;
+export const problemLabel = type => labels[type] ?? type;
 
 /** The details of these types have figures with units. */
 const withFigures = ['bad_rollout', 'failing_requests'];
@@ -249,7 +249,7 @@ export class Problems {
     return h(
       'li',
       { 'data-type': type, class: severity },
-      h('span', { class: 'type' }, label(type), h('span', { class: 'unseen' }, `, ${severity}`)),
+      h('span', { class: 'type' }, problemLabel(type), h('span', { class: 'unseen' }, `, ${severity}`)),
       text,
       since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '',
     );
@@ -283,8 +283,8 @@ export class Problems {
 const soft = content => h('p', { class: 'soft' }, content);
 
 /** @param {{types: string[], why: string}} unchecked */
-const notChecked = ({ types, why }) =>
-  soft(`Not checked: ${types.map(label).join(', ')}. ${sentence(inPageZone(why))}`);
+export const notChecked = ({ types, why }) =>
+  soft(`Not checked: ${types.map(problemLabel).join(', ')}. ${sentence(inPageZone(why))}`);
 
 /** @param {string} [namespace] */
 export const noPodsIn = namespace =>

@@ -2,10 +2,11 @@
 // A chart of a PromQL query over the page's time range.
 import { ownFailure } from './api.js';
 import { Chart } from './chart.js';
+import { comparesDays } from './daybefore.js';
 import { h, replace, sentence } from './dom.js';
 import { highest, Retry, readSteps, stepsOf } from './history.js';
 import { plainWarning } from './promql.js';
-import { write } from './state.js';
+import { day, write } from './state.js';
 import { count } from './units.js';
 
 /** The points of each series. */
@@ -27,6 +28,8 @@ const colored = 6;
  * @property {string} [emptyText] Explains a complete result without series.
  * @property {string} [unnamed] The name of a series without labels.
  * @property {Map<string, string>} [colors] The preferred colours by name, to which the chart adds its own.
+ * @property {Map<string, {color: string, isDotted?: boolean, width?: number, isCompared?: boolean}>} [styles] The lines
+ *   in their order, by name, if all are known. Only those with isCompared get a line for the day before.
  */
 
 /** A QueryChart reports below the chart what its result lacks, and why its query failed. */
@@ -50,6 +53,7 @@ export class QueryChart {
    */
   constructor(page, title, unit) {
     this.page = page;
+    this.comparesDays = comparesDays(page);
     this.retry = new Retry(page.state.time);
     this.chart = new Chart(page, title, unit);
     this.element = h('div', { class: 'querychart' }, this.chart.element, this.notes);
@@ -59,6 +63,15 @@ export class QueryChart {
   mark(marks) {
     this.marks = marks;
     if (this.content) this.chart.show({ ...this.content, marks });
+  }
+
+  /**
+   * @param {string} query
+   * @param {{first: number, last: number, step: number}} steps
+   * @returns {Promise<Prometheus<{result: Series[]}>>}
+   */
+  get(query, { first, last, step }) {
+    return this.page.get('query_range', { query, start: first, end: last, step, limit: fetched });
   }
 
   /** @param {ChartQuery} chartQuery */
@@ -73,6 +86,7 @@ export class QueryChart {
     emptyText,
     unnamed = 'value',
     colors = new Map(),
+    styles,
   }) {
     this.wanted = query;
     const { time } = this.page.state;
@@ -81,9 +95,12 @@ export class QueryChart {
     if (key === this.drawn && !this.retry.due) return;
     /** @type {Prometheus<{result: Series[]}>} */
     let response;
+    /** @type {Prometheus<{result: Series[]}> | undefined} */
+    let earlier;
+    const earlierSteps = { ...steps, first: steps.first - day, last: steps.last - day };
     try {
-      const range = { start: steps.first, end: steps.last, step: steps.step };
-      response = await this.page.get('query_range', { query, ...range, limit: fetched });
+      response = await this.get(query, steps);
+      if (this.comparesDays) earlier = await this.get(query, earlierSteps);
     } catch (error) {
       const { message, isTransient } = ownFailure(error);
       if (query !== this.wanted) return;
@@ -97,17 +114,29 @@ export class QueryChart {
       return;
     }
     if (query !== this.wanted) return;
-    const warnings = response.warnings ?? [];
+    const earlierWarnings = (earlier?.warnings ?? []).map(warning => `The day before: ${plainWarning(warning)}`);
+    const warnings = [...(response.warnings ?? []), ...earlierWarnings];
     this.warnings = warnings;
     const series = response.data.result.filter(({ metric }) => keep(metric));
-    const lines = series
-      .map(({ metric, values }) => ({ label: nameOf(metric, series) || unnamed, values: readSteps(values, steps) }))
-      .sort((a, b) => highest(b.values) - highest(a.values));
+    const earlierSeries = earlier?.data.result.filter(({ metric }) => keep(metric)) ?? [];
+    /**
+     * @param {Series[]} all
+     * @param {typeof steps} at
+     */
+    const linesOf = (all, at) =>
+      all
+        .map(({ metric, values }) => ({ label: nameOf(metric, all) || unnamed, values: readSteps(values, at) }))
+        .sort((a, b) => highest(b.values) - highest(a.values));
+    const lines = linesOf(series, steps);
     const others = lines.slice(colored).map(({ values }) => ({ color: 'border', values }));
+    const named = styles ? withStyles(lines, styles) : withColors(lines.slice(0, colored), colors);
+    const earlierLines = linesOf(earlierSeries, earlierSteps).filter(
+      ({ label }) => !styles || styles.get(label)?.isCompared,
+    );
     this.content = {
       history: steps,
       bounds,
-      lines: [...others, ...withColors(lines.slice(0, colored), colors)],
+      lines: [...others, ...named, ...asDayBefore(earlierLines.slice(0, colored), named)],
       levels: threshold === undefined ? [] : [{ label: 'threshold', value: threshold }],
       emptyText: warnings.length ? 'No data is known' : (emptyText ?? 'No data in this time range'),
     };
@@ -126,10 +155,36 @@ export class QueryChart {
   }
 }
 
+/** @typedef {{label: string, values: Float64Array, color?: string}} Line */
+
 /**
- * @param {{label: string, values: Float64Array}[]} lines
+ * @param {Line[]} lines
+ * @param {NonNullable<ChartQuery['styles']>} styles
+ * @returns {Line[]}
+ */
+function withStyles(lines, styles) {
+  const order = [...styles.keys()];
+  return lines
+    .toSorted((a, b) => order.indexOf(a.label) - order.indexOf(b.label))
+    .map(line => ({ ...line, ...styles.get(line.label), hasEnded: Number.isNaN(line.values.at(-1)) }));
+}
+
+/**
+ * @param {Line[]} earlier
+ * @param {Line[]} current
+ * @returns {Line[]} the earlier lines, dotted, in the colours of the current ones
+ */
+function asDayBefore(earlier, current) {
+  return earlier.map(({ label, values }) => {
+    const color = current.find(line => line.label === label)?.color ?? 'soft';
+    return { label: `${label}, the day before`, values, color, isDotted: true };
+  });
+}
+
+/**
+ * @param {Line[]} lines
  * @param {Map<string, string>} preferred
- * @returns {object[]} the lines, each with another colour
+ * @returns {Line[]} the lines, each with another colour
  */
 function withColors(lines, preferred) {
   const free = new Set(Array.from({ length: colored }, (_, i) => `line${i + 1}`));

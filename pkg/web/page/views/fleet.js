@@ -7,7 +7,7 @@ import { NodeList } from '../nodelist.js';
 import { Problems } from '../problems.js';
 import { day } from '../state.js';
 import { Timeline } from '../timeline.js';
-import { workloadsLink } from './workloads.js';
+import { workloadsLink } from './workloadtabs.js';
 
 export class FleetView {
   constructor(page) {

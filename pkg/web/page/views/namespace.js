@@ -6,7 +6,7 @@ import { h } from '../dom.js';
 import { Problems } from '../problems.js';
 import { Timeline } from '../timeline.js';
 import { Volumes } from '../volumes.js';
-import { workloadsLink } from './workloads.js';
+import { workloadsLink } from './workloadtabs.js';
 
 export class NamespaceView {
   /**

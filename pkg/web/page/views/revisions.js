@@ -1,4 +1,5 @@
 // A workload's revisions side by side, each compared with the one before it.
+import { csvButton, saveCSV } from '../csv.js';
 import { h, replace } from '../dom.js';
 import { errorRatio, latency, perSecond, requestTime } from '../figures.js';
 import { brief, bytes, clock, cores, count, day, duration, moment, sameDay } from '../units.js';
@@ -7,6 +8,34 @@ import { brief, bytes, clock, cores, count, day, duration, moment, sameDay } fro
 export const metrics = { cpu: { title: 'CPU', unit: cores }, memory: { title: 'Memory', unit: bytes } };
 
 const containerOf = (revision, name) => revision?.containers.find(container => container.name === name);
+
+// revisionsCSV has the columns of kubectl rollcall workload --revisions.
+const revisionsCSV = {
+  name: 'revisions',
+  columns: {
+    revision: ({ revision }) => revision.name,
+    current: ({ revision }) => Boolean(revision.current),
+    first: ({ revision }) => revision.first,
+    last: ({ revision }) => revision.last,
+    pods: ({ revision }) => revision.pods,
+    container: ({ container }) => container.name,
+    image: ({ container }) => container.image,
+    restarts: ({ container }) => container.restarts ?? 0,
+    oomKills: ({ container }) => container.oomKills ?? 0,
+    cpuMean: ({ container }) => container.mean?.cpu,
+    cpuP95: ({ container }) => container.p95?.cpu,
+    cpuHighest: ({ container }) => container.max?.cpu,
+    memoryMean: ({ container }) => container.mean?.memory,
+    memoryP95: ({ container }) => container.p95?.memory,
+    memoryHighest: ({ container }) => container.max?.memory,
+    requestsPerSecond: ({ revision }) => revision.traffic?.perSecond,
+    errorRatio: ({ revision }) => revision.traffic?.errorRatio,
+    latencyMean: ({ revision }) => revision.traffic?.mean,
+    latencyP95: ({ revision }) => revision.traffic?.p95,
+    latencyP95Bound: ({ revision }) => revision.traffic?.p95Bound,
+    cpuPerRequest: ({ revision }) => revision.traffic?.cpuPerRequest,
+  },
+};
 
 export class Revisions {
   some = 3;
@@ -42,7 +71,8 @@ export class Revisions {
       served('Errors', errorRatio),
       served('Latency p95', latency),
       served('CPU per request', traffic => requestTime(traffic.cpuPerRequest)));
-    replace(this.element, h('h2', {}, 'Revisions'),
+    const save = () => saveCSV(revisionsCSV, this.all.flatMap(revision => revision.containers.map(container => ({ revision, container }))));
+    replace(this.element, h('div', { class: 'head' }, h('h2', {}, 'Revisions'), csvButton('revisions', save)),
       h('table', {}, h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Revision'),
         shown.map(({ name, current }) => h('th', { scope: 'col' }, name || 'Unknown', current ? [' ', h('small', {}, 'current')] : '')))),
       h('tbody', {}, line('Seen', seen), line('Pods', pods)), requests, names.map(group)),

@@ -1,11 +1,11 @@
-// One workload: its problems, its requests, its usage by pod, its revisions, recommended
+// One workload: its state and problems, its requests, its replicas, its usage by pod, its revisions, recommended
 // resources, its volumes and its events.
 import { AlertHistory } from '../alerthistory.js';
 import { Breakdown } from '../breakdown.js';
 import { ofPods } from '../collected.js';
+import { DayBefore } from '../daybefore.js';
 import { h, replace } from '../dom.js';
 import { unbroken } from '../figures.js';
-import { healthOf } from '../health.js';
 import { Problems } from '../problems.js';
 import { objectOf } from '../promql.js';
 import { adviceLink, adviceRange } from '../retention.js';
@@ -15,8 +15,10 @@ import { TrafficCharts } from '../traffic.js';
 import { count } from '../units.js';
 import { Volumes } from '../volumes.js';
 import { recommendation } from './recommendation.js';
+import { Replicas } from './replicas.js';
 import { Revisions } from './revisions.js';
 import { WorkloadQuery } from './workloads.js';
+import { WorkloadState } from './workloadstate.js';
 
 // maxPods limits the pods whose names a query's URL has to hold.
 const maxPods = 40;
@@ -34,26 +36,36 @@ export class WorkloadView {
     this.scraped = new ScrapedLinks(page, namespace, name);
     this.traffic = new TrafficCharts(page);
     this.revisions = new Revisions();
+    this.state = new WorkloadState(page, { namespace, kind, name });
+    this.replicas = new Replicas(page, { namespace, kind, name });
+    this.dayBefore = new DayBefore(page);
     this.verdict = h('p', { id: 'verdict' });
     this.rollout = h('span');
     this.rolloutVerdict = '';
     this.advice = h('section', { id: 'recommendation' });
-    this.body = h('div', {}, this.traffic.element, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
+    this.body = h('div', {}, this.dayBefore.element, this.traffic.element, this.replicas.element, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
       this.breakdown.table);
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, `${kind} in `, h('a', { href: page.link('ns', namespace) }, namespace))),
-      this.verdict, this.problems.element, this.alerts.element, this.body, this.timeline.element);
+      this.state.element, this.problems.element, this.state.undo, this.verdict, this.alerts.element, this.body, this.timeline.element);
   }
 
   async update(report) {
     const charted = this.updateWorkload(report).then(() => this.traffic.update());
     const listed = this.problems.update(report).then(() => this.showRollout());
-    const results = await Promise.allSettled([charted, this.updatePods(report), this.timeline.update(report), listed]);
+    const scaled = this.state.update().then(() => this.replicas.update(this.state.current?.autoscalers));
+    const results = await Promise.allSettled([charted, this.updatePods(report), this.timeline.update(report), listed, scaled, this.updateDayBefore()]);
     await this.alerts.update(); // It needs the pods and the volumes.
     this.traffic.mark(this.timeline.marks);
+    this.replicas.chart.mark(this.timeline.marks ?? []);
     this.breakdown.mark(this.timeline.marks);
     this.collected.mark(this.timeline.marks);
     const failed = results.find(({ status }) => status === 'rejected');
     if (failed && !(this.body.hidden && failed.reason.status === 404)) throw failed.reason;
+  }
+
+  async updateDayBefore() {
+    const lines = await this.dayBefore.usage(this.breakdown.filter);
+    if (lines) this.breakdown.overlay(lines);
   }
 
   /** Shows the part of the verdict on the last rollout that the list of problems lacks. */
@@ -88,12 +100,11 @@ export class WorkloadView {
     const { pods, podsEnded, podsMissing, containers } = workload, kills = containers.reduce((sum, { oomKills = 0 }) => sum + oomKills, 0);
     this.revisions.show(workload);
     this.traffic.describe(workload, response.trafficWarnings);
-    const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range` : `The workload has ${count(pods, 'pod')}`;
+    const size = time.start ? `The workload had ${count(pods, 'pod')} at the end of this time range. ` : '';
     this.rolloutVerdict = workload.verdict ?? '';
     this.showRollout();
     replace(this.verdict, this.rollout, size,
-      podsEnded ? `, and ${count(podsEnded, 'other has', 'others have')} ended. ` : '. ',
-      healthOf(workload),
+      podsEnded ? `${count(podsEnded, 'pod has', 'pods have')} ended in this time range. ` : '',
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => container.overProvisioned) ? 'It is over-provisioned: it requests far more than it uses. ' : '',

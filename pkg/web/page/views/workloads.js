@@ -1,15 +1,16 @@
 // @ts-check
-// Workloads: the requests and usage of their containers, and the sums of each namespace.
-import { download, now, period } from '../api.js';
+// Right-sizing: the requests and usage of the containers of workloads, and the sums of each namespace.
+import { now, period } from '../api.js';
 import { h, replace } from '../dom.js';
 import { lacksPods, readyText } from '../health.js';
 import { highest, Retry } from '../history.js';
 import { adviceLink, adviceRange } from '../retention.js';
-import { here, write } from '../state.js';
+import { here } from '../state.js';
 import { bar, Table } from '../table.js';
 import { brief, bytes, cores, count, duration, moment, percent, withUnit } from '../units.js';
 import { ruleDisclosure } from './recommendation.js';
 import { Served } from './served.js';
+import { workloadTabs } from './workloadtabs.js';
 
 /**
  * @typedef {{workload: Workload, container: WorkloadContainer}} Row
@@ -29,12 +30,6 @@ const resources = [
   { metric: 'cpu', title: 'CPU', unit: cores },
   { metric: 'memory', title: 'Memory', unit: bytes },
 ];
-
-/**
- * @param {...string} namespace one, or none for all
- * @returns {string} the URL of this view, with the range for recommendations
- */
-export const workloadsLink = (...namespace) => write({ path: ['workloads', ...namespace], time: adviceRange() });
 
 /** A WorkloadQuery queries the workloads below a path, such as a namespace. */
 export class WorkloadQuery {
@@ -78,6 +73,44 @@ export class WorkloadQuery {
   }
 }
 
+/** @type {import('../csv.js').Format<Row>} as in kubectl rollcall workloads */
+const containersCSV = {
+  name: 'workloads',
+  columns: {
+    namespace: ({ workload }) => workload.namespace,
+    kind: ({ workload }) => workload.kind,
+    name: ({ workload }) => workload.name,
+    container: ({ container }) => container.name,
+    pods: ({ workload }) => workload.pods,
+    cpuRequest: ({ container }) => container.requests?.cpu,
+    cpuP95: ({ container }) => container.p95?.cpu,
+    cpuHighest: ({ container }) => container.max?.cpu,
+    cpuLimit: ({ container }) => container.limits?.cpu,
+    memoryRequest: ({ container }) => container.requests?.memory,
+    memoryP95: ({ container }) => container.p95?.memory,
+    memoryHighest: ({ container }) => container.max?.memory,
+    memoryLimit: ({ container }) => container.limits?.memory,
+    covered: ({ container }) => container.covered.toFixed(2),
+    oomKills: ({ container }) => container.oomKills ?? 0,
+    recommendedCpuRequest: ({ container }) => container.recommended?.requests?.cpu,
+    recommendedCpuLimit: ({ container }) => container.recommended?.limits?.cpu,
+    recommendedMemoryRequest: ({ container }) => container.recommended?.requests?.memory,
+    recommendedMemoryLimit: ({ container }) => container.recommended?.limits?.memory,
+  },
+};
+
+/** @type {import('../csv.js').Format<NamespaceSum>} */
+const namespacesCSV = {
+  name: 'namespaces',
+  columns: {
+    namespace: sum => sum.name,
+    cpuRequest: sum => sum.requests.cpu ?? 0,
+    cpuUnused: sum => sum.unused.cpu ?? 0,
+    memoryRequest: sum => sum.requests.memory ?? 0,
+    memoryUnused: sum => sum.unused.memory ?? 0,
+  },
+};
+
 export class WorkloadsView {
   /** The highest share of the time range that any container has samples for. */
   covered = 0;
@@ -85,13 +118,14 @@ export class WorkloadsView {
   verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
   rule = h('div');
   /** @type {Table<NamespaceSum>} */
-  namespaces = new Table({ title: 'Namespaces', sort: 'cpuunused', option: 'namespaces', some: 5 });
+  namespaces = new Table({ title: 'Namespaces', sort: 'cpuunused', option: 'namespaces', some: 5, csv: namespacesCSV });
   /** @type {Table<Row>} */
   table = new Table({
     title: 'Containers',
     sort: 'cpuunused',
     some: 30,
     text: ({ workload, container }) => `${workload.namespace}/${workload.name} ${container.name}`,
+    csv: containersCSV,
   });
 
   /**
@@ -105,17 +139,10 @@ export class WorkloadsView {
     this.served = new Served(page);
     this.namespaces.element.id = 'namespaces';
     this.table.element.id = 'containers';
-    const where = namespace && h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace));
-    const tables = [this.served.element, this.namespaces.element, this.table.element];
-    this.element = h(
-      'div',
-      { class: 'workloads' },
-      h('h1', {}, 'Workloads', where),
-      this.verdict,
-      this.sum,
-      tables,
-      this.rule,
-    );
+    // For the present, the table of health has the requests.
+    const served = Boolean(page.state.time.end) && this.served.element;
+    const parts = [this.verdict, this.sum, served, this.namespaces.element, this.table.element, this.rule];
+    this.element = h('div', { class: 'workloads' }, workloadTabs(page, namespace), parts);
   }
 
   /** @param {Reporter} report */
@@ -157,10 +184,6 @@ export class WorkloadsView {
     const short = rows.filter(({ container }) => container.shortOfCpu || container.shortOfMemory).length;
     const spare = rows.filter(({ container }) => container.overProvisioned).length;
     const large = workloads.filter(({ fitsNoNode }) => fitsNoNode).length;
-    const search = new URLSearchParams(
-      Object.entries(this.query.parameters).map(([name, value]) => [name, String(value)]),
-    );
-    const href = `api/v1/${this.query.path}?${search}&format=csv`;
     const tooShort =
       time.seconds <= 3600 ? 'Most recommendations need a longer time range. ' : 'A short time range may miss a peak. ';
     return [
@@ -177,7 +200,6 @@ export class WorkloadsView {
           `${count(short, 'container')} used more than requested, or nearly all of the memory limit. `,
         ),
       spare > 0 && `${count(spare, 'container is', 'containers are')} over-provisioned. `,
-      h('a', { href, download: 'workloads.csv', onclick: download }, 'Download as CSV'),
       time.seconds < adviceRange().seconds && h('span', { class: 'below' }, tooShort, adviceLink(here()), '.'),
     ];
   }

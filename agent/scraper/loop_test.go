@@ -92,7 +92,7 @@ func TestPodLeavesTheSummary(t *testing.T) {
 		n.scrape()
 		web.handles(func(http.ResponseWriter, *http.Request) { t.Error("the address of a pod that is gone was requested") })
 		n.want(n.scrape(), map[string]string{`up{job="web"}`: "0"})
-		n.wantStatus(web, targets.HealthDown, "another pod may have its address")
+		n.wantStatus(web, targets.HealthDown, "it has crashed, is restarting or has ended")
 
 		web.returns("a 2\n")
 		n.setRunning("web", true)

@@ -17,7 +17,8 @@ import (
 const pacedDivisor = 10
 
 var (
-	errPodGone   = errors.New("the kubelet reports no running container of the pod, so another pod may have its address")
+	// Such a pod is not scraped, because another pod may have its address.
+	errPodGone   = errors.New("the kubelet reports no running container of the pod; it has crashed, is restarting or has ended")
 	errPodUnseen = errors.New("neither the kubelet nor an aggregator has recently confirmed that the pod exists")
 )
 

@@ -19,7 +19,7 @@ import (
 // untrusted is what an agent says of a kubelet that has signed its own certificate,
 // kubeadm's default: what is wrong, and what to do.
 const untrusted = "kubelet unreachable: TLS handshake: x509: certificate signed by unknown authority; " +
-	"kubelets sign their own certificates unless serverTLSBootstrap is on: turn it on, or give the agent --kubelet-certificate-authority or --kubelet-insecure-tls (component kubelet-insecure-tls)"
+	"kubelets sign their own certificates unless serverTLSBootstrap is on: turn it on, or give the agent --kubelet-certificate-authority or --kubelet-insecure-tls (Helm value kubelet.insecureTLS)"
 
 // covered is the coverage of an answer of /api/v1: the share that answered, and
 // "node outcome age: error" of the others and of those that are behind.

@@ -98,7 +98,7 @@ func TestDisabledSourceIsReportedBeforeTheFirstSample(t *testing.T) {
 		n.failing(nil)
 		c.advance(1100)
 		c.wantValue(`sum(node_load1)`, 500, "2")
-		c.wantResponse(http.StatusServiceUnavailable, "turn on the component kubelet-metrics", strictInstantPath, "query", periods, "time", c.at(500))
+		c.wantResponse(http.StatusServiceUnavailable, "set the Helm value sources.kubeletMetrics", strictInstantPath, "query", periods, "time", c.at(500))
 	})
 }
 

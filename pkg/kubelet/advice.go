@@ -131,7 +131,7 @@ func (c *Client) connectionAdvice(err error) string {
 		if c.cfg.CAFile == "" {
 			return "set --kubelet-certificate-authority to the CA that signs the kubelets' serving certificates"
 		}
-		return "kubelets sign their own certificates unless serverTLSBootstrap is on: turn it on, or give the agent --kubelet-certificate-authority or --kubelet-insecure-tls (component kubelet-insecure-tls)"
+		return "kubelets sign their own certificates unless serverTLSBootstrap is on: turn it on, or give the agent --kubelet-certificate-authority or --kubelet-insecure-tls (Helm value kubelet.insecureTLS)"
 	}
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
 		return fmt.Sprintf("the certificate is neither for --node-name %s nor for --kubelet-address %s: let the kubelet serve one that is "+

@@ -58,7 +58,7 @@ func (c *Client) metricsStatusError(path string, status int, body []byte) *Error
 	switch status {
 	case http.StatusForbidden:
 		return &Error{Kind: Forbidden, Status: status, Err: fmt.Errorf("response %q: grant this user the verb get on the resource nodes/metrics "+
-			"(component kubelet-metrics, chart value sources.kubeletMetrics)", firstLine(body))}
+			"(Helm value sources.kubeletMetrics)", firstLine(body))}
 	case http.StatusNotFound:
 		return &Error{Kind: Failed, Status: status, Err: fmt.Errorf("response %q: this kubelet has no %s", firstLine(body), path)}
 	}

@@ -40,7 +40,7 @@ func TestReadMetricsFailures(t *testing.T) {
 		kind    Kind
 		text    string
 	}{
-		"forbidden":    {respond(403, "Forbidden"), discard, Forbidden, "nodes/metrics (component kubelet-metrics, chart value sources.kubeletMetrics)"},
+		"forbidden":    {respond(403, "Forbidden"), discard, Forbidden, "nodes/metrics (Helm value sources.kubeletMetrics)"},
 		"unauthorized": {respond(401, "Unauthorized"), discard, Unauthorized, "--kubelet-token-file"},
 		"not found":    {respond(404, "not found"), discard, Failed, "has no /metrics"},
 		"invalid":      {respond(200, "text"), func(io.Reader) error { return errors.New("no metrics") }, Malformed, "/metrics: no metrics"},

@@ -110,7 +110,7 @@ func proxyError(status int, body, line []byte) *Error {
 
 // remoteAdvice is [Client.connectionAdvice] for the kubelet of another node.
 func remoteAdvice(err error) string {
-	const insecure = "--kubelet-insecure-tls (component kubelet-insecure-tls)"
+	const insecure = "--kubelet-insecure-tls (Helm value kubelet.insecureTLS)"
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "let the cluster's CA sign the kubelet's certificate, or give the aggregator --kubelet-certificate-authority or " + insecure
 	}

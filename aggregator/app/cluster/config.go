@@ -155,7 +155,7 @@ func (c *Config) watchesPods() bool { return c.watchPods || c.resourceMetrics }
 func (c *Config) notRecording() string {
 	switch {
 	case !c.recordStates:
-		return "recording is turned off by --record-states=false: set the chart value states.enabled, or remove the component no-states"
+		return "recording is turned off by --record-states=false: set the Helm value states.enabled"
 	case !c.watchesPods():
 		return "this aggregator does not watch Pods: apply the current manifests, or start it with --watch-pods"
 	}

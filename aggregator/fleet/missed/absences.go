@@ -18,7 +18,7 @@ const (
 	whyNoResponse = "the node's agent did not respond"
 	whyUnsaved    = "the node went down, and may have lost its last scrape"
 	whyPowerLoss  = "the node lost power or was reset, so its last scrapes may be lost, and no agent was scraping it afterwards"
-	whyOff        = "scraping was off; turn on the component scrape"
+	whyOff        = "scraping was off; set the Helm value scrape.enabled"
 )
 
 // WhyHidden is the reason for an absent target that the caller may not see.

@@ -141,7 +141,7 @@ func (o *options) describePod(ctx context.Context, c *client.Client, namespace, 
 	node := r.State.onlyNodeSince(p.until(o.now()).Add(-p.since))
 	r.readContainers(ctx, c, namespace, name, node, p)
 	if r.State.mayBeThrottled() {
-		r.noteIfEmpty("No data on CPU throttling or disk I/O in this period from the source cadvisor (component kubelet-metrics).")
+		r.noteIfEmpty("No data on CPU throttling or disk I/O in this period from the source cadvisor (Helm value sources.kubeletMetrics).")
 	}
 	growth := r.readGrowth(ctx, c, r.name, p)
 	events := o.readEvents(ctx, c, &r.happened, "event/"+url.PathEscape(namespace), p, "pod", name)

@@ -25,7 +25,7 @@ The name of a monitor or a pod shows each of its targets. If several have that
 name, write servicemonitor/NAME, podmonitor/NAME, probe/NAME, scrapeconfig/NAME
 or pod/NAME.`
 
-const scrapingOff = "Scraping is off. The chart's value scrape.enabled turns it on, as do the component scrape and the flag --scrape of aggregators and agents."
+const scrapingOff = "Scraping is off. The Helm value scrape.enabled turns it on, as does the flag --scrape of aggregators and agents."
 
 // newTargets returns the command that lists monitors and their targets.
 func newTargets(o *options) *cobra.Command {

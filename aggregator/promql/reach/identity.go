@@ -18,7 +18,7 @@ const (
 	instanceLabel = "instance"
 	whyNoPort     = "the label instance is the name of a node, without a port"
 	whyNoIdentity = "only the labels namespace, pod and container identify a container"
-	whyNoUp       = "without the component scrape, Rollcall has up only for kubelets; turn it on, or use kube_pod_status_ready"
+	whyNoUp       = "without scraping, Rollcall has up only for kubelets; set the Helm value scrape.enabled, or use kube_pod_status_ready"
 )
 
 // isCadvisorIdentity reports whether a label distinguishes containers in cAdvisor's own series, but not in Rollcall's.

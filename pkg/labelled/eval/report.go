@@ -309,11 +309,11 @@ const whyDropped = " could not be read, or exceeded the agent's budget; see the 
 func remedy(source labelled.Source) string {
 	switch source {
 	case labelled.Host:
-		return "turn on the component node-host"
+		return "set the Helm value sources.host"
 	case labelled.Scrape:
-		return "turn on the component scrape"
+		return "set the Helm value scrape.enabled"
 	case labelled.Cadvisor, labelled.Kubelet:
-		return "turn on the component kubelet-metrics"
+		return "set the Helm value sources.kubeletMetrics"
 	}
 	return "start the agents with --sources=" + string(source)
 }

@@ -24,6 +24,9 @@ const (
 	zonePattern  = ` *[A-Za-z]{1,5}|(?: *[+-]| +)\d\d(?::?\d\d)?(?: [A-Z]{1,5})?`
 )
 
+// endOfDay is the midnight at the end of a day.
+const endOfDay = "24:00"
+
 // calendarTime matches a date, a time of day and a zone. Each may be empty.
 var calendarTime = regexp.MustCompile(`^(` + datePattern + `)??(?:(?:^|[Tt]|,? +)(` + clockPattern + `)(` + zonePattern + `)?)?$`)
 
@@ -59,7 +62,9 @@ func parseCalendar(s string, now time.Time) (c calendar, err error) {
 			return c, err
 		}
 	}
-	if clock != "" {
+	if clock == endOfDay {
+		c.clock = 24 * time.Hour
+	} else if clock != "" {
 		t, ok := parseAny(strings.ToUpper(strings.ReplaceAll(clock, " ", "")), "15:04", time.TimeOnly, "3:04PM", "3:04:05PM")
 		if !ok {
 			return c, errors.New("has a time of day that does not exist")

@@ -67,7 +67,8 @@ func parseEnds(startText, endText string, now time.Time) (start, end time.Time, 
 		return start, end, err
 	}
 	// 23:00-01:00 spans midnight, whereas 04:00-03:00 is more likely a mistake.
-	spansMidnight := isTimeOfDay(endText) && end.Day() != start.In(end.Location()).Day()
+	endsOnAnotherDay := end.Day() != start.In(end.Location()).Day() && !strings.HasPrefix(endText, endOfDay)
+	spansMidnight := isTimeOfDay(endText) && endsOnAnotherDay
 	switch {
 	case spansMidnight && end.Sub(start) > 12*time.Hour:
 		return start, end, fmt.Errorf("%.100q is an earlier time of day than %.100q; if it is on the next day, add its date or today", endText, startText)

@@ -39,3 +39,12 @@ func TestAlertValues_Slow(t *testing.T) {
 		}
 	}
 }
+
+// The label cluster names the cluster on the page, so it applies without alerts.
+func TestClusterNameWithoutAlerts_Slow(t *testing.T) {
+	t.Parallel()
+	deployment := text(t, rendered(t, "alerts: {labels: {cluster: prod}}")["Deployment rollcall/rollcall-aggregator"])
+	if !strings.Contains(deployment, "--alert-labels=cluster=prod") || strings.Contains(deployment, "--alerts\n") {
+		t.Errorf("want the label and no alerts, got\n%s", deployment)
+	}
+}

@@ -60,7 +60,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.Rules.Objects, "alert-prometheus-rules", false, "load rules from PrometheusRule objects, if that resource exists")
 	fs.StringSliceVar(&c.Rules.TrustedNamespaces, "alert-trusted-namespaces", nil, "namespaces whose PrometheusRule objects see the whole cluster, and whose monitors may select in it; others are confined to their own namespace")
 	timetext.DurationVar(fs, &c.Interval, "alert-interval", DefaultInterval, "time between evaluations of the groups of rules that set no interval")
-	fs.StringToStringVar(&c.Labels, "alert-labels", nil, "labels to add to all notifications, such as cluster=prod")
+	fs.StringToStringVar(&c.Labels, "alert-labels", nil, "labels to add to all notifications, such as cluster=prod; the page shows the label cluster as its title, even if alerts are off")
 	fs.StringSliceVar(&c.Alertmanagers, "alertmanager", nil, "URLs of Alertmanagers; each gets all alerts")
 	fs.StringVar(&c.AlertmanagerHeaders, "alertmanager-headers", "", "directory with HTTP headers for Alertmanagers, such as a file Authorization with \"Bearer TOKEN\"; reloaded when it changes")
 	fs.StringVar(&c.NotifyFile, "notify-file", "", "file with the URLs of receivers that get messages without an Alertmanager, one per line; reloaded when it changes")

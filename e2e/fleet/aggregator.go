@@ -60,6 +60,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 	if f.story != nil {
 		rules := rule.Config{Builtin: true, Disabled: []string{"KubeletCertificateExpiring"}} // A story lacks the source kubelet.
 		a.cfg.Alerts = alert.Config{On: true, Rules: rules, ExternalURL: a.url(), Backfill: f.story.Evaluations()}
+		a.cfg.Alerts.Labels = map[string]string{"cluster": "demo"}
 		a.cfg.Scrape = app.ScrapeConfig{Enabled: true, Interval: f.cfg.Resolution}
 		a.gate = newGate()
 		a.cfg.Bind = a.gate.bind

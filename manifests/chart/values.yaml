@@ -434,7 +434,8 @@ alerts: &alerts
   # The namespaces whose PrometheusRule objects, ServiceMonitors and PodMonitors see the whole cluster.
   # Others see only their namespace. With scrape.enabled, this applies even if alerts are off.
   trustedNamespaces: []
-  # Labels for all notifications, such as cluster: prod.
+  # Labels for all notifications, such as cluster: prod. The page shows the label cluster as its title, even if
+  # alerts are off. That name can be read without a token.
   labels: {}
   # The URL at which people reach Rollcall's page, for links. The default is that of ingress or httpRoute.
   externalURL: ""

@@ -14,6 +14,7 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"html"
 	"io/fs"
@@ -41,6 +42,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".js":   "text/javascript; charset=utf-8",
+	".json": "application/json",
 	".css":  "text/css; charset=utf-8",
 	".svg":  "image/svg+xml",
 }
@@ -51,6 +53,8 @@ type Config struct {
 	Resolution time.Duration
 	// Timeout is that of the server's queries, if users can raise it. The page waits a little longer.
 	Timeout time.Duration
+	// Cluster is the name of the cluster, if it is known. Like the page's files, it is served without authentication.
+	Cluster string
 	// Node is the agent's node. It is empty for an aggregator.
 	Node string
 	// Debug reports whether the server also has debug pages.
@@ -108,7 +112,31 @@ func (p *Page) read() map[string]*file {
 		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, problems.Full,
 		p.cfg.Timeout.Milliseconds(), modules)
 	files["index.html"] = newFile("index.html", bytes.Replace(files["index.html"].plain, []byte("</head>"), []byte(head+"</head>"), 1))
+	files[clusterFile] = newClusterFile(p.cfg.Cluster)
 	return files
+}
+
+// clusterFile has the name of the cluster. It is not part of index.html, so that a proxy can replace it.
+const clusterFile = "cluster.json"
+
+func newClusterFile(name string) *file {
+	content, _ := json.Marshal(map[string]string{"name": name}) // strings cannot fail
+	return newFile(clusterFile, content)
+}
+
+// WithCluster wraps a handler or a proxy of the page, and replaces the name of the cluster unless name is empty.
+func WithCluster(name string, next http.Handler) http.Handler {
+	if name == "" {
+		return next
+	}
+	named := newClusterFile(name)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == prefix+clusterFile {
+			named.serve(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 func newFile(name string, content []byte) *file {

@@ -130,3 +130,13 @@ func TestRelativeURLs(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestClusterName(t *testing.T) {
+	mux := http.NewServeMux()
+	web.New(web.Config{Cluster: "prod"}).AddTo(mux, http.NotFoundHandler())
+	for context, want := range map[string]string{"": `{"name":"prod"}`, `my "lab"`: `{"name":"my \"lab\""}`} {
+		if got := get(web.WithCluster(context, mux), "/web/cluster.json").Body.String(); got != want {
+			t.Errorf("with the context %q, got %s, want %s", context, got, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/web"
 )
 
 // newPage returns the command that serves the aggregator's web page on a local port.
@@ -65,7 +67,16 @@ func (c *connection) servePage(ctx context.Context, listener net.Listener, api *
 			http.Error(w, c.noResponse(to.Host, err).Error(), http.StatusBadGateway)
 		},
 	}
-	return serveLocally(ctx, listener, proxy)
+	return serveLocally(ctx, listener, web.WithCluster(c.contextName(), proxy))
+}
+
+// contextName returns the kubeconfig's context, or "" if the connection does not use its cluster.
+func (c *connection) contextName() string {
+	config, err := c.config().RawConfig()
+	if err != nil || c.server != "" {
+		return ""
+	}
+	return cmp.Or(c.overrides.Context.Cluster, c.overrides.CurrentContext, config.CurrentContext)
 }
 
 // serveLocally serves a browser on this machine until ctx ends.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kubectl-rollcall/trial"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/web"
 )
 
 const aboutTry = `Try Rollcall on your cluster without installing it, until Ctrl-C.
@@ -98,7 +99,9 @@ func (o *options) try(ctx context.Context, cfg trial.Config, port uint16) error 
 	address := "http://" + listener.Addr().String()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return t.Run(ctx) })
-	group.Go(func() error { return serveLocally(ctx, listener, t.Handler()) })
+	group.Go(func() error {
+		return serveLocally(ctx, listener, web.WithCluster(o.connection.contextName(), t.Handler()))
+	})
 	o.awaitValues(ctx, t, address)
 	if ctx.Err() == nil {
 		fmt.Fprintf(o.out, "Open %s/ in a browser.\n", address)

@@ -169,6 +169,9 @@ spec:
         {{- if .Values.aggregator.hostNetwork }}
         - --prometheus-compat-listen=
         {{- end }}
+        {{- range $name, $value := $alerts.labels }}
+        - {{ print "--alert-labels=" $name "=" $value | quote }}
+        {{- end }}
         {{- if $alerts.enabled }}
         - --alerts
         {{- if $alerts.secret }}
@@ -200,9 +203,6 @@ spec:
         {{- end }}
         {{- if $alertmanagerHeaders }}
         - --alertmanager-headers=/etc/rollcall/alertmanager-headers
-        {{- end }}
-        {{- range $name, $value := $alerts.labels }}
-        - {{ print "--alert-labels=" $name "=" $value | quote }}
         {{- end }}
         {{- with include "rollcall.externalURL" . }}
         - {{ print "--external-url=" . | quote }}

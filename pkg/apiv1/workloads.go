@@ -63,6 +63,9 @@ func (h *handler) workloads(c *gin.Context) {
 		if q.Workload.Name != "" {
 			err = query.Errorf(query.NotFound, "%s %q in namespace %q had no pod in this period", q.Workload.Kind, q.Workload.Name, q.Namespace)
 		}
+		if strings.EqualFold(string(q.Workload.Kind), "ReplicaSet") || strings.EqualFold(string(q.Workload.Kind), "Job") {
+			err = query.Errorf(query.NotFound, "%s %q in namespace %q had no pod in this period, or its pods count for its owner", q.Workload.Kind, q.Workload.Name, q.Namespace)
+		}
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}

@@ -25,6 +25,8 @@ type Alert struct {
 	KeepFiringSince time.Time     `json:"keepFiringSince,omitzero"`
 	Value           string        `json:"value"`
 
+	// FiredAt is when the alert began to fire. It is zero while the alert is pending.
+	FiredAt time.Time `json:"firedAt,omitzero"`
 	// Object is the object that the labels name, if any.
 	Object state.Ref `json:"object,omitzero"`
 	// Level is the rank of its severity, such as critical for page.
@@ -35,12 +37,21 @@ type Alert struct {
 	Silence *silence.Silence `json:"silence,omitempty"`
 }
 
+// Start returns when the alert entered its state. Its history and its notifications have the same time.
+func (a *Alert) Start() time.Time {
+	if a.FiredAt.IsZero() {
+		return a.ActiveAt
+	}
+	return a.FiredAt
+}
+
 func newAlerts(all []alert.Alert) []Alert {
 	list := make([]Alert, len(all))
 	for i, a := range all {
 		list[i] = Alert{
 			Labels: a.Labels, Annotations: a.Annotations, State: a.State, ActiveAt: a.ActiveAt.UTC(), KeepFiringSince: a.KeepFiringSince.UTC(),
 			Value: strconv.FormatFloat(a.Value, 'e', -1, 64), Object: silence.Subject(a.Labels), Level: a.Level().String(), Held: a.Held,
+			FiredAt: a.FiredAt.UTC(),
 		}
 	}
 	return list

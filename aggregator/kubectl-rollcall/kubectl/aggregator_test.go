@@ -41,7 +41,7 @@ func items(of top.Level) []top.Item {
 	const mi = 1 << 20
 	offered := top.Allocatable{CPU: 4000, Memory: 16000 * mi}
 	pods := []top.Item{
-		{Namespace: "shop", Name: cart, Node: "node-1", CPU: used(100, 150), Memory: used(200*mi, 510*mi), Restarts: 2, OOMKills: 1},
+		{Namespace: "shop", Name: cart, Node: "node-1", Workload: state.Owner{Kind: "Deployment", Name: "cart"}, CPU: used(100, 150), Memory: used(200*mi, 510*mi), Restarts: 2, OOMKills: 1},
 		{Namespace: "shop", Name: "search-indexer-qjrd9tlf5q-zzvgg", Node: "node-1", CPU: used(4, 2000), Memory: used(30*mi, 4100*mi)},
 		{Namespace: "kube-system", Name: "coredns-9wzzwzgg8k-7wxd7", Node: "node-2", CPU: used(300, 400), Memory: used(100*mi, 101*mi)},
 		{Namespace: "batch", Name: importer, Node: "node-4", CPU: used(50, 700), Memory: used(400*mi, 14000*mi), Last: died},
@@ -169,7 +169,7 @@ func aggregator(t *testing.T) string {
 	fixed(`"nodes":[{"name":"node-1"},{"name":"node-2"}],`+partial, "node")
 	fixed(`"nodes":[{"name":"node-1"}],`+complete, "node/node-1")
 	fixed(`"nodes":[],`+partial, "node/node-3")
-	fixed("", "node/{name}", "pod/{namespace}/{name}")
+	fixed("", "node/{name}", "pod/{namespace}/{name}", "workload/shop/StatefulSet/cart")
 	fixed(`"pods":[{"namespace":"batch","name":"etl-0"},{"namespace":"shop","name":"`+cart+`"}],`+partial, "pod")
 	fixed(`"pods":[{"namespace":"shop","name":"`+cart+`"}],`+partial, "pod/shop")
 	fixed(fmt.Sprintf(`"pods":[{"namespace":"shop","name":%q,"node":"node-1","workload":{"kind":"Deployment","name":"cart"},"phase":"Running","containers":[
@@ -224,7 +224,7 @@ func aggregator(t *testing.T) string {
 		}
 		switch {
 		case strings.Contains(query, importer):
-			off := covered.Coverage{Uncollected: []covered.Absence{{Source: "cadvisor", Node: "node-4", From: 1, To: 2, Why: "turn on the component kubelet-metrics"}}}
+			off := covered.Coverage{Uncollected: []covered.Absence{{Source: "cadvisor", Node: "node-4", From: 1, To: 2, Why: "set the Helm value sources.kubeletMetrics"}}}
 			return fmt.Sprintf(`"data":{"result":[]},"warnings":[%q]`, "PromQL warning: "+off.UncollectedText())
 		case strings.Contains(query, "node-4"): // as from an earlier release
 			return `"data":{"result":[]}`

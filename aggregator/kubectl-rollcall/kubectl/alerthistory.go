@@ -18,13 +18,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
 
-// showAlertHistory prints the alerts that fired in a period.
-func showAlertHistory(ctx context.Context, o *options, namespace func() string, p period, limit uint) error {
+// showAlertHistory prints the alerts that fired in a period or, with replay, would have fired.
+func showAlertHistory(ctx context.Context, o *options, namespace func() string, p period, limit uint, replay bool) error {
 	if err := p.parse(o.now()); err != nil {
 		return err
 	}
 	return o.show(ctx, func(ctx context.Context, c *client.Client) (report, error) {
 		now := o.now()
+		if replay {
+			return replayAlerts(ctx, c, namespace(), p, limit, now)
+		}
 		end := p.until(now)
 		list, warnings, err := client.Prometheus[alerts.History](ctx, c, "alerts/history", url.Values{
 			"namespace":  {namespace()},
@@ -50,6 +53,8 @@ func showAlertHistory(ctx context.Context, o *options, namespace func() string, 
 // An alertHistoryReport lists the alerts that fired in a period.
 type alertHistoryReport struct {
 	alerts.History
+	// Replayed is set if the alerts are those of a replay of the built-in rules.
+	Replayed bool `json:"replayed,omitempty"`
 
 	warnings  []string
 	namespace string
@@ -60,9 +65,7 @@ type alertHistoryReport struct {
 func (r *alertHistoryReport) tables() []table {
 	// The aggregator sorts by the last change, which may be that of a silence.
 	sorted := slices.Clone(r.Alerts)
-	slices.SortStableFunc(sorted, func(a, b alerts.PastAlert) int {
-		return lastFiring(b.Periods).From.Compare(lastFiring(a.Periods).From)
-	})
+	slices.SortStableFunc(sorted, latestFirst)
 	var subjects []alertSubject
 	for _, a := range sorted {
 		subjects = append(subjects, alertSubject{a.Object, a.Labels})
@@ -72,6 +75,9 @@ func (r *alertHistoryReport) tables() []table {
 		{title: "FIRED", rank: withHeader}, {title: "TIME"}, {title: "SILENCED", rank: withHeader}, {title: "LAST START"},
 		{title: "LAST END", rank: withHeader}, {title: "LABELS", rank: onlyWide},
 	}}
+	if r.Replayed && len(sorted) > 0 {
+		t.title = "These built-in alerts would have fired:"
+	}
 	for _, a := range sorted {
 		last := lastFiring(a.Periods)
 		end := "firing"
@@ -88,6 +94,10 @@ func (r *alertHistoryReport) tables() []table {
 		})
 	}
 	return []table{t}
+}
+
+func latestFirst(a, b alerts.PastAlert) int {
+	return lastFiring(b.Periods).From.Compare(lastFiring(a.Periods).From)
 }
 
 // lastFiring returns the last period in which an alert fired, whether or not it was silenced.
@@ -107,10 +117,12 @@ func lastFiring(periods []alerts.StatePeriod) alerts.Period {
 
 func (r *alertHistoryReport) remarks() (lines []string) {
 	switch {
-	case !r.Enabled:
-		return []string{alertsOff}
+	case !r.Enabled && !r.Replayed:
+		return []string{alertsOff, replayOffer}
 	case r.Total > len(r.Alerts):
 		lines = append(lines, fmt.Sprintf("Only %d of %d alerts are listed; see --limit.", len(r.Alerts), r.Total))
+	case r.Total == 0 && r.Replayed:
+		lines = append(lines, fmt.Sprintf("The replay found no built-in alert in %s %s.", scope(r.namespace), r.period.text(r.now)))
 	case r.Total == 0:
 		lines = append(lines, fmt.Sprintf("No firing alert was recorded in %s %s.", scope(r.namespace), r.period.text(r.now)))
 	}
@@ -119,6 +131,9 @@ func (r *alertHistoryReport) remarks() (lines []string) {
 	}
 	for _, warning := range r.warnings {
 		lines = append(lines, "Warning: "+sentence(warning))
+	}
+	if len(r.Unrecorded)+len(r.Cut) > 0 {
+		lines = append(lines, replayOffer)
 	}
 	return lines
 }

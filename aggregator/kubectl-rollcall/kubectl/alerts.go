@@ -19,19 +19,20 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
 
-const alertsOff = "Alerts are off. The aggregator's flag --alerts turns them on, as do the chart's value alerts.enabled and the component alerts."
+const alertsOff = "Alerts are off. The Helm value alerts.enabled turns them on, as does the aggregator's flag --alerts."
 
 // newAlerts returns the command that lists alerts, with its subcommands.
 func newAlerts(o *options) *cobra.Command {
-	var all bool
+	var all, replay bool
 	var limit uint
 	var p period
 	namespace := func() string { return o.selectedNamespace(all) }
 	c := &cobra.Command{Use: "alerts", Aliases: []string{"alert"}, Short: "List the firing and pending alerts", Args: cobra.NoArgs,
 		Long: "List the firing and pending alerts, and name the rules that are not evaluated.\nWith --since or --at, list the alerts that fired in that period instead.\nWithout -n, the list covers the cluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("since") || c.Flags().Changed("at") {
-				return showAlertHistory(c.Context(), o, namespace, p, limit)
+			hasPeriod := c.Flags().Changed("since") || c.Flags().Changed("at")
+			if hasPeriod || replay {
+				return showAlertHistory(c.Context(), o, namespace, p, limit, replay)
 			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
 				rules, err := readRules(ctx, c, namespace())
@@ -48,6 +49,7 @@ func newAlerts(o *options) *cobra.Command {
 		}}
 	p.addFlags(c, 24*time.Hour)
 	c.Flags().UintVar(&limit, "limit", 500, "the most alerts to list, or 0 for all")
+	c.Flags().BoolVar(&replay, "replay", false, "list the built-in alerts that would have fired in the period, even if none were recorded")
 	c.PersistentFlags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster")
 	c.AddCommand(newCheck(o, &all), &cobra.Command{Use: "rules", Short: "List the rules, and whether they are evaluated", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -92,7 +94,7 @@ func (r *alertReport) tables() []table {
 		}
 		t.rows = append(t.rows, []string{
 			status, cmp.Or(a.Labels.Get("severity"), "-"), a.Labels.Get(labels.AlertName), cmp.Or(a.Object.Namespace, "-"),
-			subject(a.Object, a.Labels), clock(a.ActiveAt.Unix(), r.now), a.Labels.String(), strings.TrimSpace(text),
+			subject(a.Object, a.Labels), clock(a.Start().Unix(), r.now), a.Labels.String(), strings.TrimSpace(text),
 		})
 	}
 	return []table{t}
@@ -123,11 +125,8 @@ func (r *alertReport) remarks() (lines []string) {
 		}
 	}
 	note := func(what string, names []string) {
-		if len(names) > namedInRemark {
-			names = append(names[:namedInRemark], fmt.Sprintf("and %d more", len(names)-namedInRemark))
-		}
 		if len(names) > 0 {
-			lines = append(lines, what+": "+strings.Join(names, ", ")+". See: kubectl rollcall alerts rules")
+			lines = append(lines, what+": "+nameSome(names)+". See: kubectl rollcall alerts rules")
 		}
 	}
 	note("Cannot be evaluated", failing)
@@ -136,12 +135,20 @@ func (r *alertReport) remarks() (lines []string) {
 	return append(lines, r.rules.loadRemarks()...)
 }
 
+// nameSome joins the first names, and counts the others.
+func nameSome(names []string) string {
+	if more := len(names) - namedInRemark; more > 0 {
+		return fmt.Sprintf("%s, and %d more", strings.Join(names[:namedInRemark], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}
+
 func (r *alertReport) records() [][]string {
 	rows := [][]string{{"state", "severity", "alert", "namespace", "kind", "name", "since", "value", "labels", "detail", "held", "silenced"}}
 	for _, a := range r.Alerts {
 		rows = append(rows, []string{
 			string(a.State), a.Labels.Get("severity"), a.Labels.Get(labels.AlertName), a.Object.Namespace, string(a.Object.Kind), a.Object.Name,
-			unix(a.ActiveAt.Unix()), a.Value, a.Labels.String(), alerts.Text(a.Annotations), a.Held, strconv.FormatBool(a.Silence != nil),
+			unix(a.Start().Unix()), a.Value, a.Labels.String(), alerts.Text(a.Annotations), a.Held, strconv.FormatBool(a.Silence != nil),
 		})
 	}
 	return rows

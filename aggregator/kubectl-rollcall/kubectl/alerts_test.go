@@ -24,9 +24,10 @@ func alertingAggregator(t *testing.T) string {
 	)
 	data := map[string]string{
 		"alerts": `"enabled":true,"total":3,"alerts":[
-			{` + pod + `,` + since + `,"state":"firing","held":"its node is missing","silence":{"until":"2026-11-21T06:00:00Z","reason":"known"},"annotations":{"summary":"Red \u001b[31mtext\u009b.","action":"Look."}},
+			{` + pod + `,` + since + `,"state":"firing","firedAt":"2026-11-21T03:17:00Z","held":"its node is missing","silence":{"until":"2026-11-21T06:00:00Z","reason":"known"},"annotations":{"summary":"Red \u001b[31mtext\u009b.","action":"Look."}},
 			{"labels":{"alertname":"Slow\u001b]0;x\u0007","severity":"critical","queue":"mail"},` + since + `,"state":"pending"}]`,
-		"alerts/history": `"enabled":true,"total":2,"alerts":[{` + pod + `,"fired":1,"seconds":1800,"silencedSeconds":600,"periods":[
+		"alerts/history": `"enabled":true,"unrecorded":[{"from":"2026-11-20T00:00:00Z","to":"2026-11-20T01:00:00Z"}],
+			"total":2,"alerts":[{` + pod + `,"fired":1,"seconds":1800,"silencedSeconds":600,"periods":[
 			{"state":"pending","from":"2026-11-21T02:55:00Z","to":"2026-11-21T03:00:00Z"},
 			{"state":"firing","from":"2026-11-21T03:00:00Z","to":"2026-11-21T03:20:00Z"},
 			{"state":"firing","from":"2026-11-21T03:20:00Z","to":"2026-11-21T03:30:00Z","silenced":true}]}]`,
@@ -37,6 +38,8 @@ func alertingAggregator(t *testing.T) string {
 			{"type":"recording","name":"c:d","query":"c","health":"ok"}]}]`,
 		"Large": `"rules":[{"fired":3,"seconds":5400,"total":2,"warnings":["node-3 is missing"],"alerts":[
 			{` + pod + `,"fired":2,"seconds":3600,"periods":[{"from":"2026-11-21T03:12:00Z"}]}]}]`,
+		"rules/replay": `"rules":[{"name":"NodeNotReady","total":1,"alerts":[{"labels":{"node":"node-4"},"object":{"kind":"Node","name":"node-4"},
+			"fired":1,"seconds":300,"periods":[{"from":"2026-11-21T03:15:00Z","to":"2026-11-21T03:20:00Z"}]}]},{"name":"NodeHot","warnings":["node-3 is missing"]}]`,
 		"NoLeader": `"rules":[{"missing":["etcd_server_has_leader"],"error":"Rollcall does not have etcd_server_has_leader"}]`,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -65,6 +68,7 @@ func TestAlertsGolden(t *testing.T) {
 		"alerts", "alerts -o wide", "alerts -o csv", "alerts -n off", "alerts rules", "alerts rules -o csv", "alerts rules -n off",
 		check, check + " -A -o csv", check + " -n slow", check + " --offline", check + " testdata/invalid.yaml", check + " -w",
 		"alerts check testdata", "alerts --since 3d", "alerts --since 3d -o csv", "alerts --since 1h -n off", "alerts --since 1s",
+		"alerts --since 3d --replay", "alerts --replay -o csv", "alerts --replay -n off",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server)...)
 		if strings.ContainsAny(out, "\x1b\a\u009b") {

@@ -89,9 +89,13 @@ func (o *options) listEvents(ctx context.Context, c *client.Client, p period, ob
 	if f.kind != "" && f.kind != state.KindClaim && f.kind != state.KindAutoscaler {
 		result = remarked{r, "If it has pods, their events are not listed. Name its top-level owner or a pod, and set the namespace with -n."}
 	}
-	switch {
-	case len(r.Events) > 0:
+	if len(r.Events) > 0 {
 		return result, nil
+	}
+	if remark := f.checkObject(ctx, c, p); remark != "" {
+		result = remarked{result, remark}
+	}
+	switch {
 	case namesake != "":
 		return remarked{result, "An object of another kind has events. See --for " + namesake}, nil
 	case f.parameter != "" && f.namespace != o.selectedNamespace(all):
@@ -105,6 +109,39 @@ type eventFilter struct {
 	namespace, parameter, value string
 	// kind is set if the parameter also selects objects of other kinds.
 	kind state.Kind
+}
+
+// checkObject returns a remark if the selected pod, workload or node is known not to have existed in a period.
+func (f eventFilter) checkObject(ctx context.Context, c *client.Client, p period) string {
+	var path, subject string
+	q := p.query()
+	switch f.parameter {
+	case "pod":
+		path = below("pod", f.namespace) + "/" + url.PathEscape(f.value)
+		subject = "pod " + f.value + " in the namespace " + f.namespace
+		q = p.query("unsampled", "true", "step", seconds(p.step(coarse)))
+	case "workload":
+		kind, name, _ := strings.Cut(f.value, "/")
+		path = below("workload", f.namespace) + "/" + url.PathEscape(kind) + "/" + url.PathEscape(name)
+		subject = "pod of " + reference(state.Kind(kind), name) + " in the namespace " + f.namespace
+	case "node":
+		path = below("node", f.value)
+		subject = "node " + f.value
+		q = p.query("step", seconds(p.step(coarse)))
+	default:
+		return ""
+	}
+	if _, err := c.Get(ctx, path, q); !notFound(err) {
+		return ""
+	}
+	remark := "There was no " + subject + " in that period. Check its name."
+	if f.parameter != "pod" {
+		return remark
+	}
+	if kinds, err := workloadKinds(ctx, c, f.namespace, f.value, p); err == nil && len(kinds) > 0 {
+		return remark + " For the pods of the workload, use --for " + reference(kinds[0], f.value)
+	}
+	return remark
 }
 
 // parseEventFilter parses the value of --for.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -95,7 +96,33 @@ func findWorkload(ctx context.Context, c *client.Client, namespace, name string,
 		}
 	}
 	w, err := parseObject(name)
-	return below("workload", namespace) + "/" + url.PathEscape(string(w.Kind)) + "/" + url.PathEscape(w.Name), err
+	if err != nil {
+		return "", err
+	}
+	if err := checkOwner(ctx, c, namespace, w, p); err != nil {
+		return "", err
+	}
+	return below("workload", namespace) + "/" + url.PathEscape(string(w.Kind)) + "/" + url.PathEscape(w.Name), nil
+}
+
+// checkOwner returns an error if the pods of a ReplicaSet or a Job count for its owner. Their names begin with its own.
+func checkOwner(ctx context.Context, c *client.Client, namespace string, w state.Owner, p period) error {
+	if w.Kind != "ReplicaSet" && w.Kind != "Job" {
+		return nil
+	}
+	resp, err := c.Get(ctx, "top/pods", p.query("namespace", namespace, "q", namespace+"/"+w.Name+"-", "limit", "0"))
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(resp.Items, func(pod top.Item) bool { return pod.Workload == w }) {
+		return nil
+	}
+	for _, pod := range resp.Items {
+		if owner := pod.Workload; strings.HasPrefix(w.Name, owner.Name+"-") {
+			return fmt.Errorf("%s belongs to %s; see kubectl rollcall workload %[2]s -n %s", reference(w.Kind, w.Name), reference(owner.Kind, owner.Name), namespace)
+		}
+	}
+	return nil
 }
 
 func (r *revisions) tables() []table {

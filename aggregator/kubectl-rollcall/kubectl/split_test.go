@@ -13,16 +13,23 @@ import (
 func TestSplit(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/api/v1/workload/shop/Deployment/cart", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"coverage":{"complete":true},"workloads":[{"trafficCharts":[{"figure":"rate","query":"9"},
+		fmt.Fprint(w, `{"coverage":{"complete":true},"workloads":[{"revisions":[{"first":100},{"first":200,"current":true}],"trafficCharts":[{"figure":"rate","query":"9"},
 			{"figure":"rate","by":"endpoint","query":"6"},{"figure":"errors","by":"endpoint","query":"0.04"},{"figure":"p95","by":"endpoint","query":"NaN"}]}]}`)
 	})
 	mux.HandleFunc("/api/v1/query", func(w http.ResponseWriter, r *http.Request) {
+		value := r.FormValue("query")
+		if r.FormValue("time") == "200" && value == "0.04" {
+			value = "0.002"
+		}
 		fmt.Fprintf(w, `{"status":"success","warnings":["node-1 is missing"],
-			"data":{"resultType":"vector","result":[{"metric":{"uri":"/pay"},"value":[0,%q]}]}}`, r.FormValue("query"))
+			"data":{"resultType":"vector","result":[{"metric":{"uri":"/pay"},"value":[0,%q]}]}}`, value)
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	for flags, want := range map[string]string{"": "/pay 6.0 4.0% -", "-o csv": "/pay,6,0.04,", "-o json": `"complete": false`} {
+	for flags, want := range map[string]string{
+		"": "/pay 6.0 6.0 4.0% 0.20% - -", "--no-headers": "/pay 6.0 4.0% - Some", "-o wide": "before the rollout at Jan 01 00:03",
+		"-o csv": "/pay,6,0.04,,,6,0.002,,", "-o json": `"complete": false`,
+	} {
 		got := call(t.Context(), false, strings.Fields("workload deploy/cart -n shop --by endpoint --server "+server.URL+" "+flags)...)
 		if !strings.Contains(strings.Join(strings.Fields(got), " "), want) || !strings.Contains(got, "node-1 is missing") {
 			t.Errorf("with %q, got\n%s\nwant %q and the warning", flags, got, want)

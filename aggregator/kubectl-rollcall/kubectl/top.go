@@ -82,9 +82,7 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
 				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
 			}
-			if of != top.Workloads { // Only an owner's name can have capitals.
-				r.search = strings.ToLower(r.search)
-			}
+			r.search = strings.ToLower(r.search)
 			if slices.Contains(workloadKindNames(), c.CalledAs()) {
 				r.kind = parseKind(c.CalledAs())
 			}
@@ -197,6 +195,11 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 		q.Set("limit", "0")
 		where = "the kind " + string(r.kind) + " in " + where
 	}
+	searchesHere := of == top.Workloads && r.search != ""
+	if searchesHere { // The aggregator compares the case, and an owner's name can have capitals.
+		q.Del("q")
+		q.Set("limit", "0")
+	}
 	list, err := r.rank(ctx, c, level, r.period, parseOrder(r.sort), q)
 	if err != nil {
 		return nil, err
@@ -208,7 +211,13 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 		}
 		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !strings.Contains(e.Name, r.search) })
 	}
+	if searchesHere {
+		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !strings.Contains(strings.ToLower(e.Namespace+"/"+e.Name), r.search) })
+	}
 	if r.kind != "" {
+		if err := checkKind(list.Items, r.kind, names); err != nil {
+			return nil, err
+		}
 		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return e.Kind != r.kind })
 	}
 	if r.limit > 0 { // It may also omit a node that was added as lost.
@@ -226,6 +235,20 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 		list.cover(list.coverage.ofNodes(selected))
 	}
 	return list, nil
+}
+
+// checkKind returns an error if only a workload of another kind has one of the names.
+func checkKind(items []entity, kind state.Kind, names []string) error {
+	for _, name := range names {
+		namesake := slices.IndexFunc(items, func(e entity) bool { return e.named(name) })
+		hasKind := slices.ContainsFunc(items, func(e entity) bool { return e.named(name) && e.Kind == kind })
+		if namesake >= 0 && !hasKind {
+			other := items[namesake]
+			return fmt.Errorf("%s is a %s, not a %s; see kubectl rollcall top workloads %s -n %s",
+				other.Name, other.Kind, kind, reference(other.Kind, other.Name), other.Namespace)
+		}
+	}
+	return nil
 }
 
 // rank queries the usage of the items that q selects in the period p. It lists all unless q has a limit.

@@ -102,7 +102,11 @@ func newWorkloads(o *options) *cobra.Command {
 				r.Sum, r.ThrottlingUnknown, r.periodRemark = resp.Sum, resp.ThrottlingUnknown, remark
 				r.TrafficWarnings = resp.TrafficWarnings
 				if by != "" {
-					return readSplit(ctx, c, r, by)
+					parts, err := readSplit(ctx, c, r, by)
+					if err != nil {
+						return nil, err
+					}
+					return parts, parts.compare(ctx, c, path, r, explicit)
 				}
 				if len(args) > 0 {
 					one := &revisions{workloads: r, Rule: resp.RecommendationRule, byRevision: byRevision}

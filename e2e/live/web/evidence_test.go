@@ -88,6 +88,7 @@ func testVolume(b *tab, s *story) {
 func testLeak(b *tab, s *story) {
 	leak := s.incident("leak")
 	u := visit(b, s.page)
+	b.showProblemDetails()
 	b.shows("#problems li[data-type=memory_leak]", leak.Workload.Name, "at about")
 	b.growsBy("#problems li[data-type=memory_leak]", 230*time.Minute)
 

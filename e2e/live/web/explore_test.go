@@ -149,6 +149,11 @@ func testWorkloadMetrics(b *tab, s *story) {
 	u.click("#scraped summary", "All")
 	u.enter("#scraped input", "sum latency")
 	await(b, `document.querySelectorAll("#scraped li").length`, 1)
+	// The target is down, so each refresh reads its metrics again.
+	const reads = `performance.getEntriesByType("resource").filter(({name}) => name.includes("api/v1/metadata")).length`
+	eval[int](b, `performance.clearResourceTimings(); 0`)
+	await(b, reads+` > 0`, true)
+	await(b, `document.querySelector("#scraped input").value`, "sum latency")
 	b.pictures("scraped")
 	u.follow("#scraped li a", "_sum")
 	b.shows(".result", "(ms)", crashed.Pod)
@@ -161,7 +166,10 @@ func testWarningTimes(b *tab, s *story) {
 
 	const unchecked = `"unchecked":[{"types":["oom_kill"],"why":"lost at 2026-03-04T05:06:07Z"}],"problems":`
 	visit(b, s.replacing(`"unchecked":`, `"ignored":`, `"problems":`, unchecked)+"/#/?tz=Asia/Tokyo")
-	b.shows("#problems", "Not checked: OOM kill. Lost at Mar 4, 14:06:07.")
+	b.shows("#problems", "Not fully checked: OOM kill. Lost at Mar 4, 14:06:07.")
+
+	b.open(s.replacing(`"message":"`, `"message":"it was lost at 2026-03-04T05:06:07Z; `) + "/#/pod/shop/nope?tz=Asia/Tokyo")
+	await(b, text("main")+`.includes("was lost at Mar 4, 14:06:07")`, true)
 	b.open("about:blank")
 }
 

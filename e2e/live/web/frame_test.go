@@ -38,11 +38,11 @@ func testTimeField(b *tab, s *story) {
 	}
 	before := eval[string](b, hash)
 	for typed, want := range map[string]string{
-		"25:00":                      "no hour 25",
+		"25:00":                      "25:00 does not exist",
 		"soon":                       "soon",
 		"3M":                         "minutes or months",
 		"2999-01-01 03:12":           "in the future",
-		"03:00-":                     "one start and one end",
+		"03:00-":                     "not a time",
 		date + " to 2020-01-01 1:00": "not after its start",
 	} {
 		submit(typed)
@@ -80,6 +80,7 @@ func testMessages(b *tab, s *story) {
 	for view, selector := range map[string]string{"/#/": "#problems", "/#/events": ".timeline", s.incident("pending").podPath(): ".timeline"} {
 		visit(b, page+view)
 		eval[any](b, `document.querySelectorAll("main details").forEach(details => { details.open = true; })`)
+		b.showProblemDetails()
 		b.shows(selector, markup)
 		await(b, `document.images.length`, 0)
 	}
@@ -91,7 +92,9 @@ func testStoryTenant(b *tab, s *story) {
 	b.open(s.tenants)
 	await(b, heading, "Sign in")
 	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
-	await(b, heading, "Namespaces")
+	await(b, heading+`.startsWith("Namespaces")`, true)
+	b.shows("#summary", "Running pods", "CPU")
+	await(b, text("#summary")+`.includes("Nodes")`, false)
 	rollout := s.incident("rollout")
 	for view, want := range map[string]string{
 		"/#/?of=pods&range=24h":               s.incident("crash_loop").Pod,

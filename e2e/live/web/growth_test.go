@@ -20,6 +20,8 @@ func (b *tab) rewriteQueries(expression string) {
 const (
 	// shrinkPast halves earlier scrapes and leaves them one of eight buckets, because no metric of the demo grows.
 	shrinkPast = `isPast ? query.replace("({job", '({le=~"|.Inf", job') : query.replace(/offset \d+s\)/g, "$& / 2")`
+	// steadyLargest finds no job whose largest target has grown.
+	steadyLargest = `query.includes("max by") ? query + " < 0" : query`
 	// dropPast removes earlier scrapes.
 	dropPast = `isPast ? query + " < 0" : query.replace(/offset \d+s/g, "$& < 0")`
 	// appPerPod gives the target of each pod another label app.
@@ -52,4 +54,13 @@ func testGrowthByApplication(b *tab, s *story) {
 	if len(applications) < 2 {
 		b.t.Errorf("the job %s has the applications %q, want several", job, applications)
 	}
+}
+
+func testGrowthInSmallerTarget(b *tab, s *story) {
+	u := visit(b, s.page+"/#/targets?range=15m")
+	u.find("#coverage", "5 of 6 targets up")
+	b.rewriteQueries(shrinkPast)
+	b.rewriteQueries(steadyLargest)
+	u.follow("#usage a", "shop")
+	b.shows("#grown tbody", "_bucket", "+")
 }

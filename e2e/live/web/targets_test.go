@@ -43,7 +43,7 @@ func testTargets(b *tab, s *story) {
 	b.open(s.tenants)
 	await(b, heading, "Sign in")
 	eval[any](b, `document.querySelector("main input").value = "data"; `+submitted)
-	await(b, heading, "Namespaces")
+	await(b, heading+`.startsWith("Namespaces")`, true)
 	visit(b, s.tenants+"/#/targets")
 	await(b, `document.querySelectorAll("#targets li, .notes li.bad").length`, 1) // only its own monitor, and no warning
 	b.shows(".notes li.soft", "namespace")
@@ -79,7 +79,7 @@ func testSeriesUsage(b *tab, s *story) {
 	b.open(s.tenants)
 	await(b, heading, "Sign in")
 	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
-	await(b, heading, "Namespaces")
+	await(b, heading+`.startsWith("Namespaces")`, true)
 	defer eval[any](b, `sessionStorage.clear()`)
 	u = visit(b, s.tenants+"/#/targets")
 	await(b, `document.querySelectorAll("#usage tbody tr").length`, 1)

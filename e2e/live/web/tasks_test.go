@@ -96,8 +96,9 @@ func testDeadNode(b *tab, s *story) {
 
 func testProblems(b *tab, s *story) {
 	u := visit(b, s.page)
-	await(b, `document.querySelector("main h1").nextElementSibling.id`, "problems")
-	await(b, text("#problems h2"), "10 problems now")
+	await(b, `document.querySelector("main .overview").nextElementSibling.id`, "problems")
+	await(b, text("#problems h2")+`.startsWith("10 problems now")`, true)
+	b.showProblemDetails()
 	for name, kind := range map[string]string{"crash_loop": "crash_loop", "leak": "oom_kill", "pending": "pending", "near_limit": "near_memory_limit"} {
 		i := s.incident(name)
 		b.shows("#problems li[data-type="+kind+"]", i.Namespace+"/"+i.Pod)
@@ -141,6 +142,7 @@ func testAlerts(b *tab, s *story) {
 func testThrottled(b *tab, s *story) {
 	slow := s.incident("throttled")
 	u := visit(b, s.page)
+	b.showProblemDetails()
 	b.shows("#problems li[data-type=throttled]", "% of its CPU periods", "limit of 200m")
 	u.follow("#problems li[data-type=throttled] a", slow.Pod)
 	b.shows(".collected", "CPU throttling", slow.Container, "Disk I/O", "written")

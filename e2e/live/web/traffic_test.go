@@ -15,6 +15,7 @@ const (
 func testEndpoint(b *tab, s *story) {
 	rollout := s.incident("rollout")
 	u := visit(b, s.page)
+	b.showProblemDetails()
 	b.shows("#problems li[data-type=bad_rollout]", "The rollout raised errors and latency", "since")
 	u.follow("#problems li[data-type=bad_rollout] a", rollout.Workload.Name)
 	b.shows("#problems", "The rollout raised errors and latency", "CPU per request")

@@ -2,18 +2,21 @@
 // The alerts that fired in the page's time range.
 import { distinguishingLabels } from './alertlabels.js';
 import { node as agent, now, ownFailure } from './api.js';
+import { csvButton, fileName, saveCSV } from './csv.js';
 import { h, replace, sentence } from './dom.js';
 import { fullName } from './events.js';
 import { subjectPath } from './problems.js';
 import { matchers, objectOf, plainWarning } from './promql.js';
+import { alertPeriodColumns } from './records.js';
 import { between, write } from './state.js';
+import { timeAxis } from './timeaxis.js';
 import { count, moment } from './units.js';
 
 /**
  * @typedef {{from: number, to: number, silenced?: boolean, ongoing?: boolean}} Period in Unix seconds
- * @typedef {{labels: Labels, periods: Period[]}} Fired
+ * @typedef {{labels: Labels, periods: Period[], listed: ListedAlert}} Fired
  * @typedef {{from: string, to?: string, state?: 'pending' | 'firing', silenced?: boolean}} ListedPeriod
- * @typedef {{labels: Labels, periods: ListedPeriod[]}} ListedAlert
+ * @typedef {{labels: Labels, object?: ObjectRef, periods: ListedPeriod[]}} ListedAlert
  * @typedef {{name: string, error?: string, warnings?: string[], total: number, alerts: ListedAlert[]}} ReplayedRule
  */
 
@@ -155,7 +158,11 @@ export class AlertHistory {
       ...(namespace && { namespace }),
       ...(selector && { 'match[]': `{${selector}}` }),
     });
-    this.alerts = data.alerts.map(({ labels, periods }) => ({ labels, periods: firingPeriods(periods, end) }));
+    this.alerts = data.alerts.map(listed => ({
+      labels: listed.labels,
+      periods: firingPeriods(listed.periods, end),
+      listed,
+    }));
     this.lacks = lacksOf(data);
     this.begins = data.begins ? parseTime(data.begins) : 0;
   }
@@ -174,9 +181,10 @@ export class AlertHistory {
         ...(namespace && { namespace }),
       });
       this.alerts = data.rules.flatMap(({ name, alerts }) =>
-        alerts.map(({ labels, periods }) => ({
-          labels: { ...labels, alertname: name },
-          periods: firingPeriods(periods, end),
+        alerts.map(listed => ({
+          labels: { ...listed.labels, alertname: name },
+          periods: firingPeriods(listed.periods, end),
+          listed,
         })),
       );
       const partial = data.rules.filter(rule => rule.error || rule.warnings || rule.total > rule.alerts.length);
@@ -215,7 +223,9 @@ export class AlertHistory {
     replace(
       this.element,
       alerts.length > 0 && [
+        csvButton('past alerts', () => this.save(alerts)),
         h('h2', {}, `${count(alerts.length, 'alert')} ${fired} in this time range`),
+        h('div', { class: 'scale', 'aria-hidden': 'true' }, timeAxis(this.range)),
         h(
           'ol',
           {},
@@ -225,6 +235,17 @@ export class AlertHistory {
       more > 0 && h('button', { type: 'button', class: 'more', onclick: showAll }, `Show ${more} more`),
       notes.length > 0 && h('p', { class: 'soft' }, notes.join(' '), ' ', this.lacks.length > 0 && this.replayButton()),
     );
+  }
+
+  /** @param {Fired[]} alerts */
+  save(alerts) {
+    const name = fileName(this.source === 'replayed' ? 'replayed-alerts' : 'past-alerts', {
+      complete: !this.lacks.length,
+    });
+    const rows = alerts.flatMap(({ labels, listed: { object, periods } }) =>
+      periods.map(period => ({ ...period, state: period.state ?? 'firing', labels, object })),
+    );
+    saveCSV({ name, columns: alertPeriodColumns }, rows);
   }
 
   replayButton() {

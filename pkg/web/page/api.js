@@ -1,6 +1,7 @@
 // Queries to the server. URLs are relative, so that the page works under any path.
 import { day } from './state.js';
 import { headers } from './token.js';
+import { inPageZone } from './units.js';
 
 const meta = name => document.querySelector(`meta[name=${name}]`)?.content;
 
@@ -23,7 +24,7 @@ export class APIError extends Error {
    * @param {Coverage} [coverage]
    */
   constructor(message, status, coverage) {
-    super(message);
+    super(inPageZone(String(message)));
     this.status = status;
     this.coverage = coverage;
   }

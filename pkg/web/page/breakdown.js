@@ -1,6 +1,7 @@
 // Usage split into its parts: stacked charts of CPU and memory, and a ranked
 // table.
 import { period } from './api.js';
+import { assignColors, bandColors } from './bandcolors.js';
 import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
@@ -8,12 +9,12 @@ import { MemoryGrowth, growsBy, maxPods } from './growth.js';
 import { lacksPods, readyText } from './health.js';
 import { highest, newestSlot, resolution, stepFor } from './history.js';
 import { peaksOf } from './peaks.js';
-import { Pace, curve, ending, metrics, order, statColumns, toRow } from './ranking.js';
+import { Pace, curve, ending, metrics, order, saveRanking, statColumns, toRow } from './ranking.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
 import { count, duration, moment, withUnit } from './units.js';
 
-const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the style sheet
+const maxBands = 6; // of one chart
 const minBandsShare = 0.1; // of a chart's height; below it, each band has only a pixel or two
 const longStep = 120; // seconds; the mean of such a step can hide a spike
 const maxRows = 100;
@@ -42,8 +43,9 @@ export class Breakdown {
     this.of = choices.includes(options.of) ? options.of : choices[0];
     this.showsTotal = this.of === choices[0]; // A view opens with its whole usage.
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
-      ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
+      ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }) }));
     this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: 'memoryPeak', some, text: row => [row.namespace, row.name].filter(Boolean).join('/'),
+      csv: () => saveRanking(page, this.of, filter, rows => this.list.sorted(this.list.matching(rows))),
       ordered: () => this.reload(0), filtered: () => this.reload(typingPause) });
     this.growth = this.of === 'pods' ? new MemoryGrowth(page) : undefined;
     this.choices = choices.map(kind => h('a', { 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
@@ -111,7 +113,7 @@ export class Breakdown {
     // The largest parts of a chart may be beyond the table's limit.
     const by = time.start ? 'change' : 'peak';
     const lacking = ranked.items.length < ranked.total ? Object.keys(metrics).filter(sort => sort !== wanted.sort || by !== wanted.by) : [];
-    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ sort, by, limit: colors.length })])));
+    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ sort, by, limit: maxBands })])));
     const q = ranked.items.length < ranked.total && this.list.filter;
     const found = q ? await get({ ...wanted, q, limit }) : ranked;
     // The maxima of each step take another query, which is too expensive for a whole cluster.
@@ -122,7 +124,7 @@ export class Breakdown {
     this.maxima = maxima === ranked ? undefined : maxima;
     Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, maxima, ...more.values()].map(({ coverage }) => coverage)) });
     for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
-    for (const part of this.parts) this.choose(part);
+    this.choose();
     this.pace.after(this.coverage);
     this.report(`usage of ${this.of}`, this.coverage);
     this.showCharts();
@@ -130,24 +132,16 @@ export class Breakdown {
     await this.updateGrowth(forced);
   }
 
-  // choose selects the parts of a chart, alternately by peak and by change, so
-  // that a small part with a spike gets a band too. The one that changed most is
-  // on top, where it does not distort the others.
-  choose(part) {
-    const { metric, response } = part, rows = response.items.map(toRow).filter(row => row[`${metric}Peak`] > 0);
-    const [largest, changed] = ['Peak', 'Change'].map(name => rows.toSorted((a, b) => b[metric + name] - a[metric + name]));
-    const chosen = [...new Set(largest.flatMap((row, i) => [row, changed[i]]))].slice(0, colors.length);
-    part.rows = changed.filter(row => chosen.includes(row));
-    // A part keeps its colour across refreshes and, if possible, in both charts and in all time ranges.
-    const assigned = new Map();
-    const assign = wish => chosen.forEach(({ key }) => {
-      const color = wish(key);
-      if (color && !assigned.has(key) && ![...assigned.values()].includes(color)) assigned.set(key, color);
+  // choose selects the parts of the charts, which share their colours. The part that changed most is on top, where it
+  // does not distort the others.
+  choose() {
+    const wanted = this.parts.map(candidates);
+    const inTurns = Array.from({ length: maxBands }, (_, i) => wanted.map(rows => rows[i]?.key)).flat().filter(Boolean);
+    this.colors = assignColors([...new Set(inTurns)].slice(0, bandColors.length));
+    this.parts.forEach((part, i) => {
+      const change = `${part.metric}Change`;
+      part.rows = wanted[i].filter(row => this.colors.has(row.key)).sort((a, b) => b[change] - a[change]);
     });
-    for (const { colors: known } of [part, ...this.parts]) assign(key => known.get(key));
-    assign(key => colors[[...key].reduce((sum, letter) => sum + letter.codePointAt(0), 0) % colors.length]);
-    assign(() => colors.find(color => ![...assigned.values()].includes(color)));
-    part.colors = assigned;
   }
 
   // link returns the URL of a part. A view with parts of its own keeps the order.
@@ -160,12 +154,12 @@ export class Breakdown {
     if (!this.ranked) return;
     const { time } = this.page.state;
     for (const part of this.parts) {
-      const { metric, chart, rows, colors: assigned, response: { start, step, sum, total, coverage } } = part;
+      const { metric, chart, rows, response: { start, step, sum, total, coverage } } = part;
       const all = curve(sum?.[metric].points), size = all.length;
       const history = size ? { first: start, last: start + (size - 1) * step, step, size, coverage }
         : { first: time.start ?? this.asOf - time.seconds, last: time.end ?? this.asOf, step: time.seconds, size: 2, coverage };
       const twice = row => rows.some(other => other !== row && other.name === row.name);
-      const bands = rows.map(row => ({ label: twice(row) ? `${row.namespace}/${row.name}` : row.name, href: this.link(row), color: assigned.get(row.key), values: row[`${metric}Past`] }));
+      const bands = rows.map(row => ({ label: twice(row) ? `${row.namespace}/${row.name}` : row.name, href: this.link(row), color: this.colors.get(row.key), values: row[`${metric}Past`] }));
       const rest = all.map((value, i) => Math.max(0, bands.reduce((left, { values }) => left - (values[i] || 0), value)));
       const others = count(total - rows.length, 'other');
       const hasOthers = total > rows.length && size > 0;
@@ -223,6 +217,13 @@ export class Breakdown {
       { key: 'name', title: noun[0].toUpperCase() + noun.slice(1), value: row => `${row.name}/${row.namespace}`, cell: name },
       ...statColumns(time, rows, list.sort)] });
   }
+}
+
+// candidates returns the parts for a chart, alternately by peak and by change, so that a small part with a spike gets a band too.
+function candidates({ metric, response }) {
+  const rows = response.items.map(toRow).filter(row => row[`${metric}Peak`] > 0);
+  const [largest, changed] = ['Peak', 'Change'].map(name => rows.toSorted((a, b) => b[metric + name] - a[metric + name]));
+  return [...new Set(largest.flatMap((row, i) => [row, changed[i]]))].slice(0, maxBands);
 }
 
 /**

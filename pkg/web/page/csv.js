@@ -25,27 +25,35 @@ function cell(value) {
 }
 
 /**
- * @template Row
- * @param {Format<Row>['columns']} columns
- * @param {Row[]} rows
- * @returns {string} a header, and a line for each row
+ * Offers a file to download.
+ * @param {string} name without .csv
+ * @param {Value[][]} records the header, and the rows
  */
-export function writeCSV(columns, rows) {
-  const values = Object.values(columns);
-  const records = [Object.keys(columns), ...rows.map(row => values.map(value => value(row)))];
-  return records.map(record => `${record.map(cell).join(',')}\n`).join('');
+export function saveRecords(name, records) {
+  const lines = records.map(record => `${record.map(cell).join(',')}\n`);
+  const href = URL.createObjectURL(new Blob(lines, { type: 'text/csv' }));
+  h('a', { href, download: `${name}.csv` }).click();
+  URL.revokeObjectURL(href);
 }
 
 /**
- * Offers rows as a file to download.
  * @template Row
  * @param {Format<Row>} format
  * @param {Row[]} rows
  */
 export function saveCSV({ name, columns }, rows) {
-  const href = URL.createObjectURL(new Blob([writeCSV(columns, rows)], { type: 'text/csv' }));
-  h('a', { href, download: `${name}.csv` }).click();
-  URL.revokeObjectURL(href);
+  const values = Object.values(columns);
+  saveRecords(name, [Object.keys(columns), ...rows.map(row => values.map(value => value(row)))]);
+}
+
+/**
+ * A file has no place for a warning but its name.
+ * @param {string} subject
+ * @param {{listed?: number, total?: number, complete?: boolean}} extent complete is false if data is missing.
+ * @returns {string} a name that states what the file lacks, such as events-1000-of-2345
+ */
+export function fileName(subject, { listed = 0, total = 0, complete = true }) {
+  return [subject, listed < total && `${listed}-of-${total}`, !complete && 'incomplete'].filter(Boolean).join('-');
 }
 
 /**

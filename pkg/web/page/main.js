@@ -23,6 +23,7 @@ import { QueryView } from './views/query.js';
 import { TargetsView } from './views/targets.js';
 import { WorkloadView } from './views/workload.js';
 import { WorkloadsView } from './views/workloads.js';
+import { foldWarnings } from './warnings.js';
 import { setZone, zone } from './zone.js';
 
 const $ = id => document.getElementById(id);
@@ -128,11 +129,15 @@ function show() {
 // coverage) for each kind of data that it shows.
 async function keepUpToDate(mine, view, evidence, trouble, retention) {
   const parts = new Map(), failed = 'the failed query';
+  let warnings = 0;
   const showParts = () => {
     if (mine.end.signal.aborted) return;
+    warnings = foldWarnings(view.element);
     if (mine.offline) showOffline(mine.answeredAt);
-    else if (parts.size) showCoverage(mine, parts, mine.state.time.end ?? mine.slot);
+    else if (parts.size) showCoverage(mine, parts, mine.state.time.end ?? mine.slot, warnings);
   };
+  // Any part of a view may show a warning, also between two refreshes.
+  new MutationObserver(() => foldWarnings(view.element) !== warnings && showParts()).observe(view.element, { childList: true, subtree: true });
   const report = (part, coverage) => {
     parts.set(part, coverage);
     showParts();
@@ -229,7 +234,7 @@ function remember(theme) {
 }
 
 const keys = () => new Map([
-  ['/', ['Find a pod, workload, node or namespace', () => search.focus()]],
+  ['/', ['Find a pod, workload, claim, node or namespace', () => search.focus()]],
   ['t', ['Go to a time, such as 03:12, 03:00-04:00, yesterday 22:00 or 90m', focusTime]],
   ...offeredRanges().map(({ range, seconds }, i) => [String(i + 1), [`The last ${duration(seconds)}`, () => go({ ...here(), time: { range, seconds } })]]),
   ['[', ['Earlier', () => shift(-1)]],

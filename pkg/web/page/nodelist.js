@@ -5,7 +5,7 @@ import { h } from './dom.js';
 import { History, highest, mean, newest, newestSlot, pressures, resolution, stepFor } from './history.js';
 import { NodeGroups, groupings } from './nodegroups.js';
 import { NodeMap } from './nodemap.js';
-import { Pace, metrics, statColumns, toRow } from './ranking.js';
+import { Pace, metrics, saveRanking, statColumns, toRow } from './ranking.js';
 import { here, keepOption } from './state.js';
 import { Table } from './table.js';
 import { bytes, cores, count, moment, percent, withUnit } from './units.js';
@@ -37,7 +37,8 @@ export class NodeList {
     this.groups = new NodeGroups(page, options.group);
     this.groupNote = h('p', { class: 'soft', hidden: true });
     this.map = new NodeMap(page, name => { location.hash = page.link('node', name); });
-    this.table = new Table({ title: 'Nodes', sort: 'cpu', option: 'nodes', text: row => `${row.name} ${this.groups.of(row.name)}`, ordered: () => this.show() });
+    this.table = new Table({ title: 'Nodes', sort: 'cpu', option: 'nodes', text: row => `${row.name} ${this.groups.of(row.name)}`, ordered: () => this.show(),
+      csv: shown => saveRanking(page, 'nodes', {}, rows => inOrderOf(shown, rows)) });
     this.scale = h('span', { class: 'soft' });
     this.verdict = h('p', { id: 'verdict' });
     this.element = h('section', { id: 'nodes', hidden: true }, h('h2', { class: 'part' }, 'Nodes'), this.verdict, this.tools(), this.groupNote, this.map.element, this.table.element);
@@ -86,6 +87,7 @@ export class NodeList {
     await this.every(this.slots, 'current', async () => {
       const response = await page.get('node', { latest: true });
       this.forbidden = Boolean(response.coverage.leftOut);
+      this.latest = this.forbidden ? undefined : response;
       this.setCurrent(response);
       if (live || this.forbidden) report('current values', response.coverage);
       if (live) this.show();
@@ -215,6 +217,12 @@ export class NodeList {
       { key: 'pressure', title: 'Pressure', number: true, class: 'pressure', value: row => row.pressure, cell: row => Number.isNaN(row.pressure) ? '–' : [withUnit(percent, row.pressure), h('small', {}, row.pressureOf)] },
     ] });
   }
+}
+
+// inOrderOf returns the ranked row of each shown node. A missing node has only its name.
+function inOrderOf(shown, ranked) {
+  const rows = new Map(ranked.map(row => [row.name, row]));
+  return shown.map(({ name }) => rows.get(name) ?? { name });
 }
 
 // withMissing returns a map of nodes with those that a coverage names as missing.

@@ -2,14 +2,17 @@
 // A list of what is wrong now.
 import { node as agent, now, ownFailure } from './api.js';
 import { noProblems } from './coverage.js';
+import { csvButton, fileName, saveCSV } from './csv.js';
 import { h, replace, sentence } from './dom.js';
 import { fullName, pathOf, workloadPath } from './events.js';
 import { unbroken } from './figures.js';
 import { estimate } from './growth.js';
 import { isWorkload } from './promql.js';
+import { problemColumns } from './records.js';
 import { write } from './state.js';
 import { failedPart } from './status.js';
 import { count, inPageZone, moment } from './units.js';
+import { warning } from './warnings.js';
 
 /** @type {Record<string, string>} */
 const labels = {
@@ -84,6 +87,8 @@ export function objectLink(page, object, within) {
 /** Problems lists the current problems of the cluster or of an object, worst first. It is hidden on an agent. */
 export class Problems {
   some = 10;
+  /** The number of problems with details. The others have only their type and their object. */
+  detailed = Infinity;
   off = Boolean(agent);
   /** The earliest time of the next query, and the time of the last response, in Unix seconds. */
   due = 0;
@@ -168,8 +173,8 @@ export class Problems {
 
   /** @param {Problem[]} problems those that began before the end of a past time range */
   lasting(problems) {
-    const title = `${count(problems.length, 'problem')} of that time ${problems.length > 1 ? 'last' : 'lasts'} until now`;
-    return problems.length > 0 && [h('h2', {}, title), this.list(problems)];
+    const title = `${count(problems.length, 'problem')} from that time ${problems.length > 1 ? 'are' : 'is'} still open`;
+    return problems.length > 0 && this.list(title, problems, problems.length);
   }
 
   /**
@@ -180,9 +185,9 @@ export class Problems {
     const when = this.failure || this.page.state.time.end ? `at ${moment(this.asOf, true)}` : 'now';
     const unlisted = total - problems.length;
     let content;
-    if (total) content = [h('h2', {}, `${count(total, 'problem')} ${when}`), this.list(problems)];
+    if (total) content = this.list(`${count(total, 'problem')} ${when}`, problems, total);
     else if (noPods) content = noPodsIn(this.namespace);
-    else if (unchecked.some(isMainCheck)) content = h('p', { class: 'warm' }, mainChecksFailed);
+    else if (unchecked.some(isMainCheck)) content = warning(mainChecksFailed);
     else content = h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0, when));
     return [
       content,
@@ -192,21 +197,42 @@ export class Problems {
     ];
   }
 
-  /** @param {Problem[]} problems */
-  list(problems) {
+  /**
+   * @param {string} title
+   * @param {Problem[]} problems
+   * @param {number} total
+   */
+  list(title, problems, total) {
     const more = problems.length - this.some;
+    const isShortened = problems.length > Math.min(this.some, this.detailed);
+    const name = fileName('problems', { listed: problems.length, total, complete: this.response?.coverage.complete });
     const onclick = () => {
       this.some = Infinity;
+      this.detailed = Infinity;
       this.draw();
     };
+    const rows = problems
+      .slice(0, this.some)
+      .map((problem, i) => (i < this.detailed ? this.row(problem) : this.brief(problem)));
+    const text = more > 0 ? `Show ${more} more` : 'Show details';
     return [
+      csvButton('problems', () => saveCSV({ name, columns: problemColumns }, problems)),
+      h('h2', {}, title, total > 1 && severities(problems, total)),
       h(
         'ol',
         {},
-        problems.slice(0, this.some).map(problem => this.row(problem)),
+        rows,
+        isShortened && h('li', { class: 'brief' }, h('button', { type: 'button', class: 'more', onclick }, text)),
       ),
-      more > 0 && h('button', { type: 'button', class: 'more', onclick }, `Show ${more} more`),
     ];
+  }
+
+  /** @param {Problem} problem */
+  brief(problem) {
+    const { type, severity, detail } = problem;
+    const attributes = { 'data-type': type, class: `brief ${severity}`, title: detail };
+    const subject = [type === 'alert' && problem.alerts?.map(name => `${name} `), this.link(problem)];
+    return h('li', attributes, typeOf(problem), ' ', subject, problem.count > 1 && ` and ${problem.count - 1} more`);
   }
 
   /** @param {NonNullable<Schemas['Problems']['alerting']>} alerting */
@@ -249,7 +275,7 @@ export class Problems {
     return h(
       'li',
       { 'data-type': type, class: severity },
-      h('span', { class: 'type' }, problemLabel(type), h('span', { class: 'unseen' }, `, ${severity}`)),
+      typeOf(problem),
       text,
       since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '',
     );
@@ -279,12 +305,33 @@ export class Problems {
   }
 }
 
+/** @param {Problem} problem */
+const typeOf = ({ type, severity }) =>
+  h('span', { class: 'type' }, problemLabel(type), h('span', { class: 'unseen' }, `, ${severity}`));
+
+/**
+ * Counts the problems of each severity, which also explains their symbols.
+ * @param {Problem[]} worst the first problems of the list
+ * @param {number} total
+ */
+function severities(worst, total) {
+  const critical = worst.filter(({ severity }) => severity === 'critical').length;
+  const mayBeMore = critical === worst.length && total > critical;
+  const warnings = mayBeMore ? 0 : total - critical;
+  /** @type {(severity: string, text: string) => Child} */
+  const part = (severity, text) => [' ', h('small', { class: severity }, h('span', { class: 'type' }, text))];
+  return [
+    critical > 0 && part('critical', `${mayBeMore ? 'at least ' : ''}${critical} critical`),
+    warnings > 0 && part('warning', count(warnings, 'warning')),
+  ];
+}
+
 /** @param {Child} content */
 const soft = content => h('p', { class: 'soft' }, content);
 
 /** @param {{types: string[], why: string}} unchecked */
 export const notChecked = ({ types, why }) =>
-  soft(`Not checked: ${types.map(problemLabel).join(', ')}. ${sentence(inPageZone(why))}`);
+  soft(`Not fully checked: ${types.map(problemLabel).join(', ')}. ${sentence(inPageZone(why))}`);
 
 /** @param {string} [namespace] */
 export const noPodsIn = namespace =>

@@ -3,11 +3,12 @@
 import { ownFailure } from './api.js';
 import { Chart } from './chart.js';
 import { comparesDays } from './daybefore.js';
-import { h, replace, sentence } from './dom.js';
+import { h, replace } from './dom.js';
 import { highest, Retry, readSteps, stepsOf } from './history.js';
 import { plainWarning } from './promql.js';
 import { day, write } from './state.js';
 import { count } from './units.js';
+import { warning } from './warnings.js';
 
 /** The points of each series. */
 const points = 150;
@@ -144,13 +145,9 @@ export class QueryChart {
     const grey = others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `;
     const href = write({ path: ['query'], time, options: { q: query, unit: quantity } });
     const link = h('a', { href }, 'Open in Query');
-    replace(
-      this.notes,
-      !isQuiet && warnings.map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
-      h('p', {}, caption, grey, link),
-    );
+    replace(this.notes, !isQuiet && warnings.map(text => warning(text)), h('p', {}, caption, grey, link));
     // Missing nodes may return, whereas a source that was off stays so for that time.
-    this.retry.after({ complete: warnings.every(warning => /lacks series of source|due to limit/.test(warning)) });
+    this.retry.after({ complete: warnings.every(text => /lacks series of source|due to limit/.test(text)) });
     this.drawn = key;
   }
 }
@@ -190,7 +187,8 @@ function withColors(lines, preferred) {
   const free = new Set(Array.from({ length: colored }, (_, i) => `line${i + 1}`));
   const kept = lines.map(({ label }) => (free.delete(preferred.get(label) ?? '') ? preferred.get(label) : undefined));
   return lines.map((line, i) => {
-    const color = kept[i] ?? [...free][0];
+    const unused = [...free].find(one => ![...preferred.values()].includes(one));
+    const color = kept[i] ?? unused ?? [...free][0];
     free.delete(color);
     if (!preferred.has(line.label)) preferred.set(line.label, color);
     // The last rate of a series that has ended covers only a part of its window.

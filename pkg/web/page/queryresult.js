@@ -3,6 +3,7 @@
 import { Chart, swatch } from './chart.js';
 import { h } from './dom.js';
 import { mean, readSteps } from './history.js';
+import { saveSeries } from './querycsv.js';
 import { colorLargest, parse, rowsOf } from './queryrows.js';
 import { peakInterval } from './queryrun.js';
 import { Table } from './table.js';
@@ -70,7 +71,7 @@ const nameColumn = {
 
 export class QueryResult {
   /** @type {Table<Row>} */
-  table = new Table({ title: 'Series', some: 20 });
+  table = new Table({ title: 'Series', some: 20, csv: saveSeries });
   /** @type {Map<Unit, Chart>} */
   charts = new Map();
   /** @type {Map<Unit, Parameters<Chart['show']>[0]>} */

@@ -9,6 +9,7 @@ import { unitOf } from './queryunit.js';
  * @property {Unit} unit
  * @property {string} name Is the same for a series in both periods.
  * @property {string} label Its name in a legend.
+ * @property {Labels} labels
  * @property {Sample[]} samples
  * @property {number[]} known
  * @property {string} [color]
@@ -61,6 +62,7 @@ export function rowsOf(runs) {
       unit: run.unit ?? unitOf(run.tree),
       name: [run.letter, selectorOf(metric, differs)].filter(Boolean).join(': '),
       label: run.shift ? `${label} (${run.shift.name})` : label,
+      labels: metric,
       samples: values,
       known: values.map(([, text]) => parse(text)).filter(value => !Number.isNaN(value)),
     };

@@ -1,8 +1,11 @@
 // Statistics over the selected period from /api/v1/top, and their columns in a
 // table.
+import { period } from './api.js';
 import { allAnswered } from './coverage.js';
+import { fileName, saveCSV } from './csv.js';
 import { h } from './dom.js';
 import { Retry, highest, newest, newestSlot, resolution } from './history.js';
+import { usageColumns } from './records.js';
 import { daysOf } from './state.js';
 import { spark } from './spark.js';
 import { usage } from './table.js';
@@ -40,11 +43,20 @@ export const curve = (points = []) => Float64Array.from(points, value => value ?
 export function toRow(item) {
   const row = { ...item, key: [item.namespace, item.kind, item.name, item.container].join('/') };
   for (const metric of Object.keys(metrics)) {
-    const { last = NaN, mean = NaN, peak = NaN, change = NaN, peakAt, peakAtMost, points } = item[metric] ?? {};
+    const { last = NaN, mean = NaN, peak = NaN, change = NaN, peakAt, peakAtMost, p95, points } = item[metric] ?? {};
     Object.assign(row, { [metric]: last, [`${metric}Mean`]: mean, [`${metric}Peak`]: peak, [`${metric}PeakAt`]: peakAt, [`${metric}Change`]: change, [`${metric}Past`]: curve(points) });
     row[`${metric}PeakAtMost`] = peakAtMost;
+    row[`${metric}P95`] = p95;
   }
   return row;
+}
+
+// saveRanking queries a whole ranking, and saves the rows that select(rows) returns. A table may have only the first
+// rows, and lacks their percentiles.
+export async function saveRanking(page, level, filter, select) {
+  const { items, coverage, statesError } = await page.get(`top/${level}`, { ...filter, ...period(page.state.time), limit: 0 });
+  const columns = usageColumns(level !== 'nodes' && !statesError);
+  saveCSV({ name: fileName(level, coverage), columns }, select(items.map(toRow)));
 }
 
 // order returns the parameters that rank like a column of statColumns.

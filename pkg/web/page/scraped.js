@@ -27,12 +27,47 @@ const generic = /^(up$|scrape_|go_|process_|promhttp_|jvm_|nodejs_|python_|dotne
 /** @param {Linked} metric */
 const linkTo = ({ name, help, href }) => h('a', { href, title: help || undefined }, name);
 
+/** A MetricList is a disclosure with a searchable list. A refresh leaves it open, and keeps its filter. */
+class MetricList {
+  /** @type {Linked[]} */
+  metrics = [];
+  summary = h('summary');
+  list = h('ul');
+  field = h('input', {
+    type: 'search',
+    placeholder: 'Filter',
+    'aria-label': 'Filter the metrics',
+    autocapitalize: 'none',
+    oninput: () => this.draw(),
+  });
+  element = h('details', { hidden: true, ontoggle: () => this.draw() }, this.summary, this.field, this.list);
+
+  /** @param {Linked[]} metrics */
+  show(metrics) {
+    // New links would lose a click that has begun, and the position of the list.
+    if (JSON.stringify(metrics) === JSON.stringify(this.metrics)) return;
+    this.metrics = metrics;
+    this.summary.textContent = `All ${count(metrics.length, 'metric')}`;
+    this.draw();
+  }
+
+  draw() {
+    if (!this.element.open) return;
+    const items = search(this.metrics, this.field.value).map(metric =>
+      h('li', {}, linkTo(metric), h('span', { class: 'message' }, metric.help)),
+    );
+    replace(this.list, items.length ? items : h('li', { class: 'soft' }, 'No metric has all these words.'));
+  }
+}
+
 /** ScrapedLinks is hidden unless the workload's pods are targets. */
 export class ScrapedLinks {
   isLoaded = !scrapes;
   /** Whether the last scrapes of the time range are all known to have failed. */
   isDown = false;
-  element = h('div', { id: 'scraped', hidden: true });
+  intro = h('div');
+  all = new MetricList();
+  element = h('div', { id: 'scraped', hidden: true }, this.intro, this.all.element);
 
   /**
    * @param {Page} page
@@ -51,11 +86,11 @@ export class ScrapedLinks {
     this.isLoaded = true;
     try {
       await this.load(pods);
-      this.isLoaded = !this.isDown || this.element.querySelector('details[open]') !== null;
+      this.isLoaded = !this.isDown;
     } catch (error) {
       this.isLoaded = error instanceof APIError && !error.isTransient && !(error instanceof ConnectionError);
       replace(
-        this.element,
+        this.intro,
         h('p', { class: 'bad' }, `The query for scraped metrics failed: ${ownFailure(error).message}`),
       );
       this.element.hidden = false;
@@ -138,12 +173,9 @@ export class ScrapedLinks {
       ({ name }) => buckets.has(name) || !buckets.has(name.replace(/_(count|sum)$/, '_bucket')),
     );
     const links = main.slice(0, listed).map((metric, i) => [i > 0 && ', ', linkTo(metric)]);
-    replace(
-      this.element,
-      h('p', {}, h('b', {}, 'Scraped metrics: '), links),
-      this.isDown && this.aboutFailure(lastUp),
-      metrics.length > links.length && allOf(metrics),
-    );
+    replace(this.intro, h('p', {}, h('b', {}, 'Scraped metrics: '), links), this.isDown && this.aboutFailure(lastUp));
+    this.all.show(metrics);
+    this.all.element.hidden = metrics.length <= links.length;
     this.element.hidden = false;
   }
 
@@ -166,26 +198,4 @@ export class ScrapedLinks {
       mayHaveEarlier && [earlier, '.'],
     );
   }
-}
-
-/**
- * @param {Linked[]} metrics
- * @returns {HTMLElement} a disclosure with a searchable list
- */
-function allOf(metrics) {
-  const list = h('ul');
-  const draw = () => {
-    const items = search(metrics, field.value).map(metric =>
-      h('li', {}, linkTo(metric), h('span', { class: 'message' }, metric.help)),
-    );
-    replace(list, items.length ? items : h('li', { class: 'soft' }, 'No metric has all these words.'));
-  };
-  const field = h('input', {
-    type: 'search',
-    placeholder: 'Filter',
-    'aria-label': 'Filter the metrics',
-    autocapitalize: 'none',
-    oninput: draw,
-  });
-  return h('details', { ontoggle: draw }, h('summary', {}, `All ${count(metrics.length, 'metric')}`), field, list);
 }

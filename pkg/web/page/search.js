@@ -1,9 +1,11 @@
 // The search field. It suggests the objects that exist now, and then adds those
 // of the selected period.
-import { APIError, get, now, period, states } from './api.js';
+import { APIError, get, node as agent, now, period, states } from './api.js';
 import { allAnswered, merge, unsearched, unkept } from './coverage.js';
 import { Listbox, pause } from './listbox.js';
+import { literal } from './promql.js';
 import { theLast, wholeRange } from './retention.js';
+import { readingsOf } from './searchtext.js';
 import { here, write } from './state.js';
 import { moment } from './units.js';
 
@@ -23,13 +25,17 @@ const fetched = 200;
 // backOff is more than the longest wait of a container in a crash loop, in seconds.
 const backOff = 360;
 
-const kinds = ['node', 'ns', 'workload', 'pod'];
+const groups = ['node', 'ns', 'workload', 'pod', 'claim'];
 
 const aNode = name => ({ path: ['node', name], name, about: 'node' });
 const aNamespace = name => ({ path: ['ns', name], name, about: 'namespace' });
 const aPod = ({ namespace, name }) => ({ path: ['pod', namespace, name], name: `${namespace}/${name}`, about: 'pod' });
 const aWorkload = ({ namespace, workload: { kind, name } }) => ({ path: ['workload', namespace, kind, name], name: `${namespace}/${name}`, about: kind });
-const key = ({ path }) => path.join('/');
+// A claim has no view of its own. That of its namespace lists it.
+const aClaim = ({ namespace, persistentvolumeclaim: name }) =>
+  ({ path: ['ns', namespace], name: `${namespace}/${name}`, about: 'claim', group: 'claim', kind: 'persistentvolumeclaim' });
+const key = ({ path, name }) => `${path.join('/')} ${name}`;
+const groupOf = ({ path, group = path[0] }) => group;
 
 // wider is suggested if a shorter period has no match.
 const wider = {
@@ -38,22 +44,24 @@ const wider = {
   get time() { return wholeRange(); },
 };
 
-// A Search collects the matches of one text.
+// A Search collects the matches of one reading of a text; see searchtext.js.
 class Search {
   matches = new Map();
   coverages = [];
   failures = new Set();
 
-  constructor(text, signal) {
-    Object.assign(this, { text, signal });
+  constructor({ text, kinds }, signal) {
+    Object.assign(this, { text, kinds, signal });
   }
+
+  wants(kind) { return this.kinds?.includes(kind.toLowerCase()) ?? true; }
 
   // get returns {} if the query fails. That the user may not see a kind of
   // object is not a failure.
   async get(path, parameters, what) {
     try {
-      const response = await get(path, { q: this.text, ...parameters }, this.signal);
-      this.coverages.push(response.coverage);
+      const response = await get(path, parameters, this.signal);
+      if (response.coverage) this.coverages.push(response.coverage);
       return response;
     } catch (error) {
       if (!(error instanceof APIError)) throw error;
@@ -64,6 +72,7 @@ class Search {
 
   // add keeps the first match of each object, so one that exists now is not gone.
   add(match, item = {}) {
+    if (!this.wants(match.kind ?? match.about)) return;
     if (!match.name.toLowerCase().includes(this.text) || this.matches.has(key(match))) return;
     this.matches.set(key(match), item.gone ? { ...match, gone: true, about: `${match.about}, ${this.fate(item)}${item.last ? ` since ${moment(item.last)}` : ''}` } : match);
   }
@@ -75,7 +84,7 @@ class Search {
   }
 
   async current() {
-    const find = path => this.get(path, { latest: true, limit: shown + 1 }, 'Not searched');
+    const find = path => this.get(path, { q: this.text, latest: true, limit: shown + 1 }, 'Not searched');
     const [{ nodes = [] }, { namespaces = [] }, { pods = [] }] = await Promise.all(['node', 'namespace', 'pod'].map(find));
     // A node exists even if it does not respond.
     for (const name of [...nodes.map(({ name }) => name), ...merge(this.coverages).missing.map(({ node }) => node)]) this.add(aNode(name));
@@ -84,8 +93,8 @@ class Search {
   }
 
   async past() {
-    const find = (kind, limit) => this.get(`top/${kind}`, { ...period(here().time), sort: 'memory', by: 'peak', limit }, 'The period was not searched');
-    const [{ items: nodes = [] }, { items: pods = [], total }] = await Promise.all([find('nodes', 4 * shown), find('pods', fetched)]);
+    const find = (kind, limit) => this.get(`top/${kind}`, { q: this.text, ...period(here().time), sort: 'memory', by: 'peak', limit }, 'The period was not searched');
+    const [{ items: nodes = [] }, { items: pods = [], total }] = await Promise.all([find('nodes', 4 * shown), find('pods', fetched), this.claims()]);
     this.truncated = total > pods.length;
     for (const node of nodes) this.add(aNode(node.name), node);
     for (const pod of pods) {
@@ -95,12 +104,23 @@ class Search {
     }
   }
 
+  // claims adds those that a pod has mounted at the end of the period.
+  async claims() {
+    if (agent || !this.wants('persistentvolumeclaim')) return;
+    const [name, namespace] = this.text.split('/').reverse().map(literal);
+    const matchers = namespace === undefined ? { persistentvolumeclaim: `.*${name}.*` } : { namespace: `.*${namespace}`, persistentvolumeclaim: `${name}.*` };
+    const selector = Object.entries(matchers).map(([label, pattern]) => `${label}=~${JSON.stringify(pattern)}`).join(', ');
+    const query = `group by (namespace, persistentvolumeclaim) (kubelet_volume_stats_capacity_bytes{${selector}})`;
+    const { data } = await this.get('query', { query, time: here().time.end ?? Math.floor(now()), limit: fetched }, 'Claims were not searched');
+    for (const { metric } of data?.result ?? []) this.add(aClaim(metric));
+  }
+
   // result returns the suggestions, exact matches first, and notes on what they lack.
   result() {
-    const exact = ({ name, path }) => name === this.text || path.at(-1) === this.text;
-    const all = [...this.matches.values()].sort((a, b) => exact(b) - exact(a) || kinds.indexOf(a.path[0]) - kinds.indexOf(b.path[0]));
-    const groups = [...Map.groupBy(all, ({ path, gone }) => `${path[0]} ${gone}`).values()], coverage = merge(this.coverages);
-    const suggestions = groups.flatMap(group => group.slice(0, shown));
+    const exact = ({ name }) => name === this.text || name.endsWith(`/${this.text}`);
+    const all = [...this.matches.values()].sort((a, b) => exact(b) - exact(a) || groups.indexOf(groupOf(a)) - groups.indexOf(groupOf(b)));
+    const lists = [...Map.groupBy(all, match => `${groupOf(match)} ${match.gone}`).values()], coverage = merge(this.coverages);
+    const suggestions = lists.flatMap(list => list.slice(0, shown));
     const notes = [...this.failures, !allAnswered(coverage) && unsearched(coverage), coverage.lostNodes && `Some history of this period ${unkept(coverage) ? 'was not kept' : 'is lost'}`,
       (this.truncated || suggestions.length < all.length) && 'There are more matches. Type more of the name.'];
     return { suggestions, notes: notes.filter(Boolean) };
@@ -134,13 +154,13 @@ export function addSearch(form) {
 
   // show keeps a selection that the user has moved.
   function show(search, done) {
-    const { suggestions, notes } = search.result(), moved = listed === search.text && list.at > 0 && key(list.selected);
+    const { suggestions, notes } = search.result(), moved = listed === typed() && list.at > 0 && key(list.selected);
     if (done && !suggestions.length && !notes.length) {
       notes.push('Nothing found in this period');
       if (here().time.seconds < wider.time.seconds) suggestions.push(wider);
     }
     list.show(suggestions, notes, Math.max(0, suggestions.findIndex(suggestion => key(suggestion) === moved)));
-    listed = search.text;
+    listed = typed();
     busy.textContent = done ? '' : 'Searching the period…';
   }
 
@@ -150,14 +170,18 @@ export function addSearch(form) {
     if (!typed()) return close();
     running.abort();
     running = new AbortController();
-    const { signal } = running, search = new Search(typed(), signal);
+    const { signal } = running, searches = readingsOf(typed()).map(reading => new Search(reading, signal));
     try {
-      for (const [step, after, done] of [[search.current, currentAfter, false], [search.past, periodAfter, true]]) {
-        if (!submitted) await pause(after, signal);
-        await step.call(search);
-        signal.throwIfAborted();
-        show(search, done);
-        if (submitted && list.selected && list.selected !== wider) return open(list.selected);
+      for (const search of searches) {
+        for (const [step, after] of [[search.current, currentAfter], [search.past, periodAfter]]) {
+          if (!submitted) await pause(after, signal);
+          await step.call(search);
+          signal.throwIfAborted();
+          const done = step === search.past && (search.matches.size > 0 || search === searches.at(-1));
+          show(search, done);
+          if (submitted && list.selected && list.selected !== wider) return open(list.selected);
+          if (done) return;
+        }
       }
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -1,8 +1,9 @@
 // @ts-check
 // The metrics whose number of series grew most.
 //
-// Counting all series of a large cluster is too expensive. The sizes of the scrapes select a few jobs, and only the
-// largest target of each is counted. That target may differ between the two times, so growth is seen across a rollout.
+// Counting all series of a large cluster is too expensive. The sizes of the scrapes select a few jobs, and only two
+// targets of each are counted: the one that grew most, and the largest. The largest may differ between the two times, so
+// growth is seen across a rollout.
 import { now, ownFailure } from './api.js';
 import { h, sentence } from './dom.js';
 import { newestSlot } from './history.js';
@@ -95,6 +96,16 @@ export class SeriesGrowth {
     sort: 'growth',
     option: 'grown',
     text: row => `${row.metric} ${row.job}`,
+    csv: {
+      name: 'metrics-that-grew-most',
+      columns: {
+        metric: row => row.metric,
+        job: row => row.job,
+        before: row => row.before,
+        after: row => row.after,
+        growth: row => row.after - (row.before ?? NaN),
+      },
+    },
     columns: [
       { key: 'metric', title: 'Metric', value: row => row.metric, cell: row => this.name(row) },
       {
@@ -149,8 +160,8 @@ export class SeriesGrowth {
     try {
       const rows = await this.load(start, end, listed);
       const text = rows.length
-        ? `These are the series of a job's largest target, for up to ${maxJobs} jobs.`
-        : 'No growth was found in the largest target of any job.';
+        ? `These are the series of one target of a job: the largest, or the one that grew most. Only the jobs that grew most are counted.`
+        : 'No growth was found in any target.';
       const warnings = [...this.warnings].map(warning => h('span', { class: 'below warm' }, sentence(warning)));
       this.table.show(rows, { title, note: [text, warnings] });
     } catch (error) {
@@ -171,15 +182,49 @@ export class SeriesGrowth {
   async load(start, end, listed) {
     const { namespace } = this.page.state.options;
     const sizes = selectorFor(scrapeSize, namespace ? equals('namespace', namespace) : '');
+    const all = await Promise.all([this.ofLargest(sizes, start, end, listed), this.ofGrown(sizes, start, end, listed)]);
+    const rows = all.flat().filter(row => row.before === undefined || growthOf(row) > 0);
+    // The last row of a metric and a job remains, which is the one with the most growth.
+    rows.sort((a, b) => growthOf(a) - growthOf(b));
+    return [...new Map(rows.map(row => [`${row.metric} ${row.job}`, row])).values()];
+  }
+
+  /**
+   * Compares the target of each job that grew most with its own past.
+   * @param {string} sizes
+   * @param {number} start
+   * @param {number} end
+   * @param {Target[]} listed
+   */
+  async ofGrown(sizes, start, end, listed) {
+    const growth = `${sizes} - ((${sizes} offset ${end - start}s) > 0)`;
+    try {
+      const targets = await this.query(`topk(${maxJobs}, topk ${byJob} (1, ${growth}) > 0)`, end);
+      const [before, after] = await Promise.all([this.count(targets, start), this.count(targets, end)]);
+      return [...after].flatMap(([job, target]) => compare(target, before.get(job), listed));
+    } catch (error) {
+      // The query has a series for each target, which may exceed a limit in a large cluster.
+      this.warnings.add(`only the largest target of each job was checked: ${ownFailure(error).message}`);
+      return [];
+    }
+  }
+
+  /**
+   * Compares the largest target of each job with the one that was largest before.
+   * @param {string} sizes
+   * @param {number} start
+   * @param {number} end
+   * @param {Target[]} listed
+   */
+  async ofLargest(sizes, start, end, listed) {
     const current = `max ${byJob} (${sizes})`;
     const earlier = `max ${byJob} (${sizes} offset ${end - start}s)`;
     // A job without an earlier size may be new, or its data may be missing. It ranks after all known growth.
     const growth = `${current} - (${earlier} > 0) or (${current} unless ${earlier}) / 1e9`;
     const jobs = await this.query(`topk(${maxJobs}, (${growth}) > 0)`, end);
     if (!jobs.length) return [];
-    const [before, after] = await Promise.all([this.count(jobs, start), this.count(jobs, end)]);
-    const rows = [...after].flatMap(([job, target]) => compare(target, before.get(job), listed));
-    return rows.filter(row => row.before === undefined || growthOf(row) > 0);
+    const [before, after] = await Promise.all([this.countLargest(jobs, start), this.countLargest(jobs, end)]);
+    return [...after].flatMap(([job, target]) => compare(target, before.get(job), listed));
   }
 
   /**
@@ -187,10 +232,19 @@ export class SeriesGrowth {
    * @param {number} time
    * @returns {Promise<Map<string, Counted>>} the largest target of each job
    */
-  async count(jobs, time) {
+  async countLargest(jobs, time) {
     const wanted = jobs.map(({ metric }) => jobOf(metric));
     const largest = await this.query(`topk ${byJob} (1, ${scrapeSize}{${anyOf(jobs, 'namespace', 'job')}})`, time);
     const targets = largest.filter(({ metric }) => wanted.includes(jobOf(metric)));
+    return this.count(targets, time);
+  }
+
+  /**
+   * @param {Point[]} targets
+   * @param {number} time
+   * @returns {Promise<Map<string, Counted>>} by job
+   */
+  async count(targets, time) {
     const counted = new Map();
     if (!targets.length) return counted;
     const selector = `{${anyOf(targets, 'job', 'instance')}, ${onlyServed}}`;

@@ -1,6 +1,7 @@
 // @ts-check
 // The scraped series of each namespace, against the limits of the nodes.
 import { full } from './api.js';
+import { fileName } from './csv.js';
 import { h } from './dom.js';
 import { write } from './state.js';
 import { bar, Table } from './table.js';
@@ -48,6 +49,19 @@ const usageColumn = (key, title) => ({
   cell: row => usageCell(row[key]),
 });
 
+/** @type {import('./records.js').Columns<Namespace>} */
+const csvColumns = {
+  namespace: row => row.namespace,
+  series: row => row.series,
+  targetsUncounted: row => row.uncounted ?? 0,
+  targetsOverLimit: row => row.overLimit ?? 0,
+  mostOnNode: row => row.onNode.series,
+  limitOnNode: row => row.onNode.limit,
+  fullestNode: row => row.fullestNode?.node,
+  fullestNodeSeries: row => row.fullestNode?.series,
+  fullestNodeLimit: row => row.fullestNode?.limit,
+};
+
 export class SeriesUsage {
   /** @type {Table<Namespace>} */
   table = new Table({ title: 'Series by namespace', sort: 'series', option: 'namespaces' });
@@ -88,7 +102,8 @@ export class SeriesUsage {
       seesNodes ? 'The last column includes other namespaces.' : 'Other namespaces may fill a node sooner.',
     ];
     this.element.hidden = !rows.length;
-    this.table.show(rows, { columns, note });
+    const csv = { name: fileName('series-by-namespace', { complete: !isPartial }), columns: csvColumns };
+    this.table.show(rows, { columns, note, csv });
   }
 
   /** @param {Namespace} row */

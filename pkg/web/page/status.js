@@ -69,8 +69,9 @@ export function beginning(time) {
  * @param {Page} page
  * @param {Map<string, Parameters<Reporter>[1]>} parts the coverage of each kind of data, by its name
  * @param {number} asOf the time of the newest data, in Unix seconds
+ * @param {number} warnings the number of warnings in the view
  */
-export function showCoverage(page, parts, asOf) {
+export function showCoverage(page, parts, asOf, warnings) {
   const coverage = /** @type {Merged} */ (merge([...parts.values()]));
   const hasFailed = [...parts.values()].some(part => part.failed);
   const begins = beginning(page.state.time);
@@ -80,6 +81,8 @@ export function showCoverage(page, parts, asOf) {
   let [verdict, text] = judge(coverage);
   if (hasFailed && verdict !== 'incomplete') [verdict, text] = ['incomplete', 'A query failed'];
   else if (begins.isBefore && verdict === 'complete') [verdict, text] = ['partial', 'Nothing is known about this time'];
+  else if (warnings && verdict === 'complete')
+    [verdict, text] = ['partial', `This view has ${count(warnings, 'warning')}`];
 
   // Current values may be complete while the history is not, or the reverse.
   const affected = [...parts].filter(([, part]) => part.failed || absent(part)).map(([name]) => name);
@@ -207,15 +210,18 @@ function reasons(coverage, link) {
     link(entry.node),
     entry.ageSeconds ? `, ${duration(entry.ageSeconds)} old` : '',
     entry.copyUntil ? `, shown from a copy until ${moment(entry.copyUntil, true)}` : '',
-    entry.error ? `: ${entry.error}` : '',
+    entry.error ? `: ${inPageZone(entry.error)}` : '',
   ];
-  const lost = coverage.lost.map(one => [lostPeriod(one, link), `: ${one.error ?? causes[one.why] ?? one.why}`]);
+  const lost = coverage.lost.map(one => [
+    lostPeriod(one, link),
+    `: ${inPageZone(one.error ?? causes[one.why] ?? one.why)}`,
+  ]);
   const unwatched = coverage.unwatched.map(period => {
     const nodes = period.node ? link(period.node) : 'Some nodes';
     return [period.kind ? `Kind ${period.kind}` : nodes, fromTo(period), `: ${inPageZone(period.why)}`];
   });
   const unsupported = coverage.unsupported.map(({ node: name, reason }) => `${name}: ${reason}`);
-  const available = 'Each node keeps its own history. What no copy has is available again when the node responds.';
+  const available = 'Each node keeps its own history. Data without a copy will appear when the node responds.';
   const details = !debug && ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.';
   const whyLost = unkept(coverage)
     ? 'A kubelet that is read directly has samples only from the start of Rollcall until its node is deleted.'

@@ -20,7 +20,8 @@ import { brief, percent, withUnit } from './units.js';
 
 /**
  * @template Row
- * @typedef {import('./csv.js').Format<Row>} Format
+ * @typedef {import('./csv.js').Format<Row> | ((rows: Row[]) => void | Promise<void>)} Format A function saves the
+ *   file itself, if that has other rows than the table.
  */
 
 /** A table with more rows than this has a filter. */
@@ -40,6 +41,8 @@ export class Table {
   note = '';
   heading = h('h2', { hidden: true });
   body = h('div');
+  /** The state of a download. */
+  progress = h('span', { role: 'status' });
   /** The skip button moves the focus here. */
   end = h('div', { tabindex: -1, class: 'end' });
   skip = h(
@@ -106,7 +109,7 @@ export class Table {
         filtered?.();
       },
     });
-    const head = h('div', { class: 'head' }, this.heading, this.skip, this.field, this.download);
+    const head = h('div', { class: 'head' }, this.heading, this.skip, this.progress, this.field, this.download);
     this.element = h('section', { class: 'table' }, head, this.body, this.end);
   }
 
@@ -128,10 +131,20 @@ export class Table {
   }
 
   /** Exports all rows that match the filter, in the shown order. */
-  save() {
+  async save() {
     const name = this.title.toLowerCase().replace(/\W+/g, '-') || 'table';
     const columns = Object.fromEntries(this.columns.map(column => [column.title || column.key, column.value]));
-    saveCSV(this.csv ?? { name, columns }, this.sorted(this.matching()));
+    const { csv = { name, columns } } = this;
+    const rows = this.sorted(this.matching());
+    if (typeof csv !== 'function') return saveCSV(csv, rows);
+    replace(this.progress, h('span', { class: 'soft' }, 'Loading…'));
+    try {
+      await csv(rows);
+      replace(this.progress);
+    } catch (error) {
+      const message = error instanceof Error ? error.message : error;
+      replace(this.progress, h('span', { class: 'bad' }, `The download failed: ${message}`));
+    }
   }
 
   draw() {
@@ -208,8 +221,8 @@ export class Table {
     return h('th', { scope: 'col', class: classesOf(column), 'aria-sort': isSorted && direction }, button);
   }
 
-  matching() {
-    const { filter, rows } = this;
+  matching(rows = this.rows) {
+    const { filter } = this;
     const text = this.text ?? (row => String(this.columns[0].value(row)));
     return filter ? rows.filter(row => text(row).toLowerCase().includes(filter)) : rows;
   }

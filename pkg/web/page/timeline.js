@@ -1,9 +1,11 @@
 // A list of what happened in the page's time range.
 import { now, ownFailure, states } from './api.js';
 import { noEvents } from './coverage.js';
+import { csvButton, fileName, saveCSV } from './csv.js';
 import { h, replace } from './dom.js';
 import { EventFeed, byNode, facts, foldKey, fullName, pathOf, predicate, rankOf, typeOf, workloadPath } from './events.js';
 import { glyph } from './marks.js';
+import { eventColumns } from './records.js';
 import { write } from './state.js';
 import { failedPart } from './status.js';
 import { clock, count, day, sameDay, stamp } from './units.js';
@@ -68,6 +70,7 @@ export class Timeline {
     const all = write({ path: ['events'], time, options: { namespace: this.namespace } });
     this.element.hidden = false;
     replace(this.element,
+      events.length > 0 && csvButton('events', () => this.save()),
       page.state.path[0] === 'events' ? h('h2', { class: 'unseen' }, 'Timeline') : h('h2', {}, 'Timeline', ' ', h('small', {}, h('a', { href: all }, this.namespace ? `all events in ${this.namespace}` : 'all events'))),
       this.error ? h('p', { class: 'bad' }, `The query for events failed: ${this.error}`) : '',
       coverage && !events.length ? h('p', { class: 'soft' }, noEvents(coverage, this.filtered)) : '',
@@ -75,6 +78,12 @@ export class Timeline {
       more ? h('button', { type: 'button', class: 'more', 'data-key': 'more', onclick: () => { this.some += batch; this.draw(); } },
         more > batch ? `Show ${batch} more of ${more.toLocaleString('en')}` : `Show ${more} more`) : '',
       unlisted ? h('p', { class: 'soft' }, `Not shown: ${count(unlisted, 'older event')}. Select a shorter or an earlier time range.`) : '');
+  }
+
+  save() {
+    const { events, unlisted, coverage } = this.feed;
+    const name = fileName('events', { listed: events.length, total: events.length + unlisted, complete: coverage.complete });
+    saveCSV({ name, columns: eventColumns }, events);
   }
 
   // row renders an event and its earlier repetitions.

@@ -2,14 +2,16 @@
 // The claims and file systems of a view: how full they are, and when they will be full.
 import { node as agent, full, ownFailure } from './api.js';
 import { merge } from './coverage.js';
+import { fileName } from './csv.js';
 import { h, replace } from './dom.js';
 import { estimate, maxPods } from './growth.js';
 import { oneOf } from './promql.js';
 import { QueryChart } from './querychart.js';
 import { Pace } from './ranking.js';
+import { volumeColumns } from './records.js';
 import { failedPart } from './status.js';
 import { bar, Table } from './table.js';
-import { brief, bytes, count, percent, wholePercent, withUnit } from './units.js';
+import { brief, bytes, count, inPageZone, percent, wholePercent, withUnit } from './units.js';
 
 /** @typedef {Schemas['Volume']} Volume */
 
@@ -162,10 +164,13 @@ export class Volumes {
       pods && pods.length > maxPods && `These are the claims of the first ${maxPods} pods.`,
     ];
     const title = count(total, 'volume') + (end ? ' at the end of this time range' : '');
-    this.table.show(volumes, { title, note: notes.filter(Boolean).join(' ') });
+    const complete = ofNodes.complete && (pods?.length ?? 0) <= maxPods;
+    const csv = { name: fileName('volumes', { listed: volumes.length, total, complete }), columns: volumeColumns };
+    this.table.show(volumes, { title, note: notes.filter(Boolean).join(' '), csv });
     const [lacking] = coverage.uncollected ?? [];
     this.show(
-      lacking && h('p', { class: 'soft' }, `Volumes of the source ${lacking.source} are missing: ${lacking.why}.`),
+      lacking &&
+        h('p', { class: 'soft' }, `Volumes of the source ${lacking.source} are missing: ${inPageZone(lacking.why)}.`),
     );
   }
 

@@ -4,9 +4,11 @@ import { AlertHistory } from '../alerthistory.js';
 import { distinguishingLabels } from '../alertlabels.js';
 import { APIError, ownFailure } from '../api.js';
 import { kubectl } from '../commands.js';
+import { csvButton, fileName, saveCSV } from '../csv.js';
 import { h, replace, sentence } from '../dom.js';
 import { AlertChart } from '../evidence.js';
 import { alertsPath, noPodsIn, objectLink } from '../problems.js';
+import { alertColumns, ruleColumns, silenceColumns } from '../records.js';
 import { silenceCommand } from '../silencing.js';
 import { write } from '../state.js';
 import { count, duration, inPageZone, moment } from '../units.js';
@@ -27,7 +29,8 @@ import { count, duration, inPageZone, moment } from '../units.js';
  * @property {Labels} labels
  * @property {Labels} annotations
  * @property {'firing' | 'pending'} state
- * @property {string} activeAt
+ * @property {string} activeAt When its condition began to hold.
+ * @property {string} [firedAt]
  * @property {string} value
  * @property {ObjectRef} [object]
  * @property {string} [level] The rank of its severity.
@@ -36,7 +39,7 @@ import { count, duration, inPageZone, moment } from '../units.js';
  */
 
 /** @typedef {{alerts: Alert[], total?: number, enabled?: boolean, incomplete?: boolean}} AlertList */
-/** @typedef {Rule & {file: string, key: string}} ListedRule */
+/** @typedef {Rule & {file: string, group: string, key: string}} ListedRule */
 
 /** The most alerts that are listed. */
 const fetched = 500;
@@ -167,12 +170,12 @@ export class AlertsView {
       const value = h('code', {}, 'alerts.enabled');
       replace(
         this.lists,
-        h('p', {}, "The aggregator's flag ", flag, " turns alerts on, as does the chart's value ", value, '.'),
+        h('p', {}, "The aggregator's flag ", flag, ' turns alerts on, as does the Helm value ', value, '.'),
       );
       return;
     }
     this.rules = rules.groups.flatMap(({ name, file, rules: own }) =>
-      own.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })),
+      own.map((rule, i) => ({ ...rule, file, group: name, key: JSON.stringify([file, name, i]) })),
     );
     this.showStatus(rules.loadErrors?.length ?? 0);
     if (data.incomplete) page.showStatus('Alerts may be missing', 'incomplete');
@@ -248,8 +251,10 @@ export class AlertsView {
       return section(title, own.length, list);
     };
     const silenceList = this.list('silences', silences, silence => this.silence(silence));
+    const name = fileName('alerts', { listed: alerts.length, total, complete: !incomplete });
     replace(
       this.lists,
+      total > 0 && csvButton('alerts', () => saveCSV({ name, columns: alertColumns }, alerts)),
       !total && !incomplete && h('p', { class: 'soft' }, 'No alert is firing or pending.'),
       alertSection('Firing now', 'firing'),
       alertSection('Pending', 'pending'),
@@ -257,6 +262,8 @@ export class AlertsView {
       alertSection('Firing, but not a problem', 'harmless'),
       total > alerts.length &&
         h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`),
+      silences.length > 0 &&
+        csvButton('silences', () => saveCSV({ name: 'silences', columns: silenceColumns }, silences)),
       section('Silences', silences.length, silenceList),
       silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still gets silenced alerts.'),
     );
@@ -281,7 +288,16 @@ export class AlertsView {
       section('Cannot be evaluated', broken.length, this.rulesByNote(broken, 'broken')),
       section('Evaluated with a warning', partial.length, this.rulesByNote(partial, 'partial')),
       this.details('rules', `All ${count(rules.length, 'rule')}`, () =>
-        this.list('all', rules, rule => this.rule(rule, 'all'), firstRules),
+        h(
+          'div',
+          {},
+          h(
+            'p',
+            {},
+            csvButton('rules', () => saveCSV({ name: 'rules', columns: ruleColumns }, rules)),
+          ),
+          this.list('all', rules, rule => this.rule(rule, 'all'), firstRules),
+        ),
       ),
       warnings.map(warning => h('p', { class: 'soft' }, sentence(inPageZone(warning)))),
     );
@@ -372,7 +388,16 @@ export class AlertsView {
    * @param {string} [labelText]
    */
   alert(alert, labelText) {
-    const { labels, annotations, object = {}, activeAt, level = labels.severity, held, silence } = alert;
+    const {
+      labels,
+      annotations,
+      object = {},
+      activeAt,
+      firedAt = activeAt,
+      level = labels.severity,
+      held,
+      silence,
+    } = alert;
     const link = objectLink(this.page, object, this.namespace);
     const text = annotations.description ?? annotations.message ?? annotations.summary;
     let tone = level === 'critical' ? 'critical' : 'warning';
@@ -394,7 +419,7 @@ export class AlertsView {
       { class: tone },
       h('span', { class: 'type' }, labels.alertname, message(labels.severity)),
       body,
-      h('span', { class: 'since' }, `since ${moment(Date.parse(activeAt) / 1000)}`),
+      h('span', { class: 'since' }, `since ${moment(Date.parse(firedAt) / 1000)}`),
     );
   }
 

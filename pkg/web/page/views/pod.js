@@ -8,6 +8,7 @@ import { h, replace } from '../dom.js';
 import { MemoryGrowth, growsBy } from '../growth.js';
 import { History, newest, pressures, quantile, resolution } from '../history.js';
 import { Problems } from '../problems.js';
+import { saveRanking } from '../ranking.js';
 import { theLast, wholeRange } from '../retention.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
@@ -60,7 +61,7 @@ export class PodView {
     this.growth = new MemoryGrowth(page);
     this.growing = h('div', { id: 'growth' });
     this.commands = h('div', { class: 'commands' });
-    this.table = new Table({ title: `Containers over ${duration(time.seconds)}`, sort: 'memory', some: 20 });
+    this.table = new Table({ title: `Containers over ${duration(time.seconds)}`, sort: 'memory', some: 20, csv: shown => this.saveContainers(shown) });
     this.table.element.classList.add('cards');
     this.terminations = new Table({ title: 'Terminations', sort: 'finished', option: 'terminations', some: 5 });
     this.where = h('span');
@@ -203,6 +204,12 @@ export class PodView {
     ] });
   }
 
+  saveContainers(shown) {
+    const { page, namespace, name } = this;
+    const select = rows => shown.flatMap(container => rows.filter(row => row.name === name && row.container === container.name));
+    return saveRanking(page, 'containers', { namespace, q: `${namespace}/${name}` }, select);
+  }
+
   showTerminations() {
     const { page } = this, rows = [...this.ends.values()], ran = ({ started, finished }) => started ? finished - started : NaN;
     this.omitted ||= this.rows.some(row => row.terminationsNotListed);
@@ -218,9 +225,9 @@ export class PodView {
 
   showPod() {
     const { pod: history, name } = this;
-    const lines = (metrics, rate) => Object.entries(metrics).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: rate(metric) }));
+    const lines = (metrics, rate, firstColor = 1) => Object.entries(metrics).map(([metric, label], i) => ({ label, color: `line${firstColor + i}`, values: rate(metric) }));
     this.pressure.show({ history, lines: lines(pressures, metric => history.rate(name, metric).map(rate => rate / 1e6)) });
     this.pressure.element.hidden = this.pressure.empty && history.coverage.complete; // not all kernels report it
-    this.network.show({ history, lines: lines({ networkRx: 'received', networkTx: 'sent' }, metric => history.networkRate(name, metric)) });
+    this.network.show({ history, lines: lines({ networkRx: 'received', networkTx: 'sent' }, metric => history.networkRate(name, metric), Object.keys(pressures).length + 1) });
   }
 }

@@ -1,5 +1,7 @@
 // The monitors and their targets, with the problems first.
+import { csvButton, fileName, saveCSV } from '../csv.js';
 import { h, replace, sentence } from '../dom.js';
+import { targetColumns } from '../records.js';
 import { SeriesGrowth } from '../seriesgrowth.js';
 import { SeriesUsage } from '../seriesusage.js';
 import { keepOption, write } from '../state.js';
@@ -159,7 +161,7 @@ export class TargetsView {
         this.draw();
       },
     });
-    this.tools = h('div', { class: 'tools', hidden: true }, h('label', {}, 'Filter ', this.filter));
+    this.tools = h('div', { class: 'tools', hidden: true }, h('label', {}, 'Filter ', this.filter), csvButton('targets', () => this.save()));
     this.warnings = h('ul', { class: 'notes', 'aria-label': 'Warnings', hidden: true });
     this.lists = h('div', { id: 'targets' });
     this.metrics = new Table({
@@ -185,7 +187,7 @@ export class TargetsView {
     if (!data.monitors) {
       this.page.showStatus('Scraping is off');
       replace(this.lists, h('p', {},
-        'The chart\'s value ', h('code', {}, 'scrape.enabled'), ' turns scraping on, as does the component ', h('code', {}, 'scrape'), '.'));
+        'The Helm value ', h('code', {}, 'scrape.enabled'), ' turns scraping on.'));
       return;
     }
     this.monitors = monitorsOf(data);
@@ -195,7 +197,8 @@ export class TargetsView {
     this.warnings.hidden = !warnings.length && !remarks.length;
     this.warnings.replaceChildren(
       ...warnings.map(text => h('li', { class: 'bad' }, sentence(inPageZone(text)))),
-      ...remarks.map(text => h('li', { class: 'soft' }, sentence(text))));
+      ...remarks.map(text => h('li', { class: 'soft' }, sentence(inPageZone(text)))));
+    this.isComplete = !warnings.length;
     this.showStatus(warnings.length > 0);
     this.draw();
     this.usage.show(data.namespaces ?? [], warnings.some(text => truncation.test(text)));
@@ -227,6 +230,12 @@ export class TargetsView {
     const metrics = monitors.flatMap(metricsOf);
     this.metrics.element.hidden = !metrics.length;
     this.metrics.show(metrics, { note: 'Each target reports only its largest metrics, so a sum may be too low.' });
+  }
+
+  save() {
+    const rowsOf = monitor => monitor.listed.length ? monitor.listed.map(target => ({ monitor, target })) : [{ monitor }];
+    const name = fileName('targets', { complete: this.isComplete });
+    saveCSV({ name, columns: targetColumns }, filtered(this.monitors, this.filter.value).flatMap(rowsOf));
   }
 
   /** @returns {HTMLElement} */

@@ -243,6 +243,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	prom.AddTo(open)
 	prom.WithFleet(restricted, alertsFor(callersOnly)).AddTo(callers)
 	site := web.Config{Resolution: cfg.Resolution, Timeout: cfg.Timeout, States: kube.Objects != nil, Targets: scraping != nil}
+	site.Cluster = cfg.Alerts.Labels["cluster"]
 	page := web.New(site)
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
 

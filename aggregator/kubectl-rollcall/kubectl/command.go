@@ -106,7 +106,7 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 	case o.watch && errors.Is(err, context.Canceled):
 		return 0 // Ctrl-C is the normal way to end --watch
 	}
-	message := o.connection.explain(err).Error()
+	message := o.errorText(err)
 	if !strings.HasPrefix(message, "unknown command") { // cobra puts its suggestions on lines of their own
 		message = printable(message)
 	}
@@ -217,7 +217,7 @@ func (o *options) show(ctx context.Context, build builder) error {
 		case err != nil && inPlace:
 			err = o.redraw(nil, []string{o.connection.explain(err).Error()})
 		case err != nil:
-			_, err = fmt.Fprintln(o.err, printable(o.connection.explain(err).Error()))
+			_, err = fmt.Fprintln(o.err, printable(o.errorText(err)))
 		case inPlace:
 			err = o.redraw(o.tableLines(r), r.remarks())
 		default:

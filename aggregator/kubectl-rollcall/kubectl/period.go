@@ -41,7 +41,7 @@ func (p *period) addFlags(c *cobra.Command, since time.Duration) {
 func (p *period) parse(now time.Time) error {
 	if p.at != "" {
 		if err := p.parseAt(now); err != nil {
-			return err
+			return flagError{err}
 		}
 	}
 	if p.since < time.Minute && p.isRange {

@@ -63,6 +63,22 @@ func TestWarningsAreInTheUsersZone(t *testing.T) {
 	}
 }
 
+func TestErrorsAreInTheUsersZone(t *testing.T) {
+	var out, requests strings.Builder
+	o := &options{out: &out, err: &out, now: func() time.Time { return now.In(time.FixedZone("", 2*3600)) }}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"errorType":"unavailable","error":"the result lacks the time from 2026-11-21T09:00:00Z"}`, http.StatusServiceUnavailable)
+	}))
+	defer server.Close()
+	for _, url := range []string{server.URL, promQLServer(t, &requests)} {
+		out.Reset()
+		code := run(t.Context(), o, "", []string{"query", "ratio", "--since", "1h", "--strict", "--server", url})
+		if code != 1 || !strings.Contains(out.String(), "lacks the time from 2026-11-21 11:00:00") {
+			t.Errorf("got %d and %s", code, &out)
+		}
+	}
+}
+
 func TestQuotedTimesStay(t *testing.T) {
 	const remark = `at="2026-11-21T09:00:00Z" since 2026-11-21T09:00:00Z`
 	if got, want := inZone(remark, time.UTC), `at="2026-11-21T09:00:00Z" since 2026-11-21 09:00:00`; got != want {

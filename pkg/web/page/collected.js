@@ -6,6 +6,7 @@ import { h, replace } from './dom.js';
 import { highest, newest, readSteps, stepsOf } from './history.js';
 import { equals, oneOf, plainWarning } from './promql.js';
 import { bytesPerSecond, percent, wholePercent } from './units.js';
+import { warning } from './warnings.js';
 
 const points = 150; // of each series
 const colors = 6; // line1 to line6 in the style sheet
@@ -54,7 +55,7 @@ const busy = {
 };
 
 const containerDisks = transfer('container_fs_reads_bytes_total', 'container_fs_writes_bytes_total');
-const cadvisor = 'the source cadvisor (component kubelet-metrics)';
+const cadvisor = 'the source cadvisor (Helm value sources.kubeletMetrics)';
 
 export const ofPod = (page, namespace, pod) => new Collected(page, cadvisor, [throttling('container', ({ container }) => container), containerDisks])
   .select(equals('namespace', namespace), equals('pod', pod), 'container!=""');
@@ -129,10 +130,10 @@ class Collected {
     const subjects = [...new Set(empty.map(({ subject }) => subject))].join(' or ');
     const why = warnings[0]?.replace(/\.?$/, '.');
     if (why && empty.length === this.panels.length) return `No data on ${subjects}: ${why.replace(whereAndWhen, '')}`;
-    if (why) return `The data is incomplete: ${why}`;
+    if (why) return warning(why, 'The data is incomplete: ');
     if (empty.length === this.panels.length) return `No data on ${subjects} in this time range from ${this.source}.`;
     return empty.length ? `No data on ${subjects} in this time range${empty[0].absent ? `: ${empty[0].absent}` : ''}.` : '';
   }
 
-  explain(notes) { replace(this.notes, notes.filter(Boolean).map(text => h('p', {}, text))); }
+  explain(notes) { replace(this.notes, notes.filter(Boolean).map(note => note instanceof Node ? note : h('p', {}, note))); }
 }

@@ -1,11 +1,11 @@
 // @ts-check
 // The charts of a workload's requests, errors and latency. The API provides their queries.
-import { h, replace, sentence } from './dom.js';
+import { h, replace } from './dom.js';
 import { requestTime } from './figures.js';
-import { plainWarning } from './promql.js';
 import { QueryChart } from './querychart.js';
 import { here, keepOption, write } from './state.js';
 import { duration, finePercent, plain, seconds } from './units.js';
+import { warning } from './warnings.js';
 
 /** @type {Record<string, {title: string, unit: Unit, quantity?: import('./queryunit.js').Quantity}>} */
 const figures = {
@@ -20,7 +20,7 @@ const figures = {
  * @returns {Child}
  */
 export const trafficWarnings = (warnings = []) =>
-  warnings.map(text => h('p', { class: 'warm' }, sentence(`The figures may lack requests: ${plainWarning(text)}`)));
+  warnings.map(text => warning(text, 'The figures may lack requests: '));
 
 export class TrafficCharts {
   /** @type {NonNullable<Workload['trafficCharts']>} */
@@ -120,7 +120,7 @@ export class TrafficCharts {
     });
     await Promise.all(updates);
     const warnings = new Set(wholes.flatMap(({ figure }) => this.charts.get(figure)?.warnings ?? []));
-    const paragraphs = [...warnings].map(text => h('p', { class: 'warm' }, sentence(plainWarning(text))));
+    const paragraphs = [...warnings].map(text => warning(text));
     replace(this.lacks, paragraphs);
   }
 }

@@ -351,6 +351,7 @@ func allRequests(begin int64) []string {
 		"/api/v1/health", "/api/v1/health/vault", "/api/v1/health/shop", "/api/v1/health/vault?workload=StatefulSet/safe",
 		"/api/v1/problem", "/api/v1/problem/vault", "/api/v1/problem/shop", "/api/v1/retention",
 		"/api/v1/problem?node=node-2", "/api/v1/problem?node=node-lost", "/api/v1/problem/vault?pod=safe-0", "/api/v1/event?name=safe-0&" + span,
+		"/api/v1/capacity?nodeLabel=zone&namespaceLabel=team&" + span, "/api/v1/capacity?namespace=vault&" + span, "/api/v1/capacity?node=node-2&" + span, "/api/v1/capacity?node=node-lost&" + span,
 		"/api/v1/growth?pods=vault/safe-0,shop/cart", "/api/v1/volume", "/api/v1/volume/vault", "/api/v1/volume?node=node-lost", "/api/v1/volume?pods=vault/safe-0",
 		"/api/v1/event?" + span, "/api/v1/event/vault?" + span, "/api/v1/event/shop?node=node-2&" + span, "/api/v1/event?node=node-lost&" + span,
 		"/api/v1/top/nodes?step=5m&" + span, "/api/v1/top/nodes?node=node-lost&" + span, "/api/v1/top/namespaces?step=5m&" + span, "/api/v1/top/workloads?" + span,

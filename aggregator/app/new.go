@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/capacity"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/overview"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/throttling"
@@ -232,6 +233,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: wrong, Health: health,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
+			Capacities: &capacity.Source{Fleet: source, Memory: fan.Memory()},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

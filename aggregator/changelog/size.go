@@ -22,7 +22,7 @@ func historySize(h *state.History) (size int) {
 func objectSize(o *state.Object) int {
 	size := 144 + labelsSize(o.Labels) + 80*len(o.Owners)
 	if p := o.Pod; p != nil {
-		size += 400 + 80*(len(p.Conditions)+len(p.Spec.Claims)) + 32*(len(p.Spec.Requests)+len(p.Spec.Limits))
+		size += 400 + 80*(len(p.Conditions)+len(p.Spec.Claims)) + 32*(len(p.Spec.Requests)+len(p.Spec.Limits)+len(p.Spec.Overhead))
 		for _, c := range p.Spec.Containers {
 			size += 112 + len(c.Image) + 32*(len(c.Requests)+len(c.Limits))
 		}

@@ -23,6 +23,51 @@ components:
       schema:
         default: false
         type: boolean
+    capacity-namespace:
+      description: Return only the hours of this namespace, and no nodes.
+      example: shop
+      in: query
+      name: namespace
+      schema:
+        type: string
+    capacity-namespaceLabel:
+      description: Add up the hours of the namespaces that have the same value of
+        this label.
+      example: team
+      in: query
+      name: namespaceLabel
+      schema:
+        type: string
+    capacity-node:
+      description: Count only this node and its pods. The result then has no `fit`.
+      example: node-1
+      in: query
+      name: node
+      schema:
+        type: string
+    capacity-nodeLabel:
+      description: Also return the groups of nodes that have the same value of this
+        label.
+      example: topology.kubernetes.io/zone
+      in: query
+      name: nodeLabel
+      schema:
+        type: string
+    capacity-step:
+      description: The distance between points, a multiple of the resolution. A period
+        has at most 500 steps, and by default about 120.
+      example: 5m
+      in: query
+      name: step
+      schema:
+        type: string
+    capacity-window:
+      description: The length of the period. The default is the same as for workloads.
+      example: 6h
+      in: query
+      name: window
+      schema:
+        type: string
     end:
       description: The end of the period, inclusive, in the same forms. The default
         is now.
@@ -181,8 +226,8 @@ components:
         type: boolean
     timeout:
       description: The time limit of the request, at most 2m. An aggregator's default
-        is `--request-timeout`, but at least 30s for workloads, `top`, growth and
-        volumes, and at least 2m for more than 26 hours.
+        is `--request-timeout`, but at least 30s for workloads, `top`, capacity, growth
+        and volumes, and at least 2m for more than 26 hours.
       example: 10s
       in: query
       name: timeout
@@ -297,6 +342,664 @@ components:
             $ref: '#/components/schemas/Error'
       description: An error. http.md lists the codes and their statuses.
   schemas:
+    Capacities:
+      description: The response of `/api/v1/capacity`. [Capacity](../capacity.md)
+        explains how it is computed.
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        from:
+          description: The start of the period.
+          format: int64
+          type: integer
+        hours:
+          description: What the namespaces that the caller may see have requested
+            and used.
+          properties:
+            items:
+              description: The namespaces or their groups, sorted by name. A namespace
+                counts with the last value of the label that it had in the period.
+              items:
+                properties:
+                  name:
+                    description: The namespace or the value of the label, or `(empty)`,
+                      `(no label)` or `(unknown)`.
+                    type: string
+                  namespaces:
+                    description: The number of namespaces.
+                    format: int64
+                    type: integer
+                  requestedCoreHours:
+                    description: The requested CPU, in core-hours.
+                    type: number
+                  requestedGibHours:
+                    description: The requested memory, in GiB-hours.
+                    type: number
+                  usedCoreHours:
+                    description: The used CPU, in core-hours.
+                    type: number
+                  usedGibHours:
+                    description: The working set, in GiB-hours.
+                    type: number
+                required:
+                - name
+                - namespaces
+                - requestedCoreHours
+                - usedCoreHours
+                - requestedGibHours
+                - usedGibHours
+                title: ResourceHours
+                type: object
+              type: array
+            label:
+              description: The parameter `namespaceLabel`.
+              type: string
+            labels:
+              description: The labels of the namespaces in the result.
+              items:
+                type: string
+              type: array
+            notes:
+              description: Sentences on the labels and the time that the result uses.
+              items:
+                type: string
+              type: array
+            sum:
+              description: The sum of the items.
+              properties:
+                name:
+                  description: The namespace or the value of the label, or `(empty)`,
+                    `(no label)` or `(unknown)`.
+                  type: string
+                namespaces:
+                  description: The number of namespaces.
+                  format: int64
+                  type: integer
+                requestedCoreHours:
+                  description: The requested CPU, in core-hours.
+                  type: number
+                requestedGibHours:
+                  description: The requested memory, in GiB-hours.
+                  type: number
+                usedCoreHours:
+                  description: The used CPU, in core-hours.
+                  type: number
+                usedGibHours:
+                  description: The working set, in GiB-hours.
+                  type: number
+              required:
+              - name
+              - namespaces
+              - requestedCoreHours
+              - usedCoreHours
+              - requestedGibHours
+              - usedGibHours
+              title: ResourceHours
+              type: object
+          required:
+          - labels
+          - items
+          - sum
+          - notes
+          title: CapacityHours
+          type: object
+        nodes:
+          description: The nodes. It is absent for a `namespace`, and if `nodesError`
+            is set.
+          properties:
+            all:
+              description: All selected nodes.
+              properties:
+                cpu:
+                  description: The CPU.
+                  properties:
+                    allocatable:
+                      description: What the nodes offer to pods at the end of the
+                        period, including cordoned and unready nodes. It is absent
+                        if no node is known then.
+                      type: number
+                    allocatablePoints:
+                      description: The mean of each step, or null if the step has
+                        no data.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                    growth:
+                      description: The growth of the requests, if it has been steady
+                        for about a day or more. `fullAt` is absent if it lies more
+                        than three times as far ahead.
+                      properties:
+                        fullAt:
+                          description: When the usage reaches its limit at this rate.
+                            It is absent without a limit.
+                          format: int64
+                          type: integer
+                        perHour:
+                          description: The growth, in bytes or inodes per hour.
+                          type: number
+                        since:
+                          description: The start of the time in which the growth was
+                            seen. It may have begun earlier.
+                          format: int64
+                          type: integer
+                      required:
+                      - perHour
+                      - since
+                      title: Growth
+                      type: object
+                    meanUsed:
+                      description: The mean usage over the time in which the nodes
+                        have samples.
+                      type: number
+                    requested:
+                      description: What their pods request then.
+                      type: number
+                    requestedPoints:
+                      description: The same for the requests.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                    usedPoints:
+                      description: The same for the usage.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                  required:
+                  - allocatablePoints
+                  - requestedPoints
+                  - usedPoints
+                  title: ResourceCapacity
+                  type: object
+                fit:
+                  description: Whether the requests fit at the end of the period.
+                    It is absent with the parameter `node`.
+                  properties:
+                    loss:
+                      description: The loss of the largest node whose pods would not
+                        all find room, or else of the largest node.
+                      properties:
+                        node:
+                          description: The node.
+                          type: string
+                        pods:
+                          description: The number of its pods that must move. Pods
+                            of DaemonSets and static pods do not.
+                          format: int64
+                          type: integer
+                        unplaced:
+                          description: The number of those pods that find no room.
+                          format: int64
+                          type: integer
+                      required:
+                      - node
+                      - pods
+                      - unplaced
+                      title: NodeLoss
+                      type: object
+                    mostCpu:
+                      description: The pod with the most CPU that still fits. It is
+                        absent if no node has room, or if the verdict is `unknown`.
+                      properties:
+                        cpu:
+                          description: Its allocatable CPU that is not requested.
+                          type: number
+                        memory:
+                          description: Its allocatable memory that is not requested.
+                          type: number
+                        node:
+                          description: The node.
+                          type: string
+                      required:
+                      - node
+                      - cpu
+                      - memory
+                      title: LargestPod
+                      type: object
+                    mostMemory:
+                      description: The same for memory.
+                      properties:
+                        cpu:
+                          description: Its allocatable CPU that is not requested.
+                          type: number
+                        memory:
+                          description: Its allocatable memory that is not requested.
+                          type: number
+                        node:
+                          description: The node.
+                          type: string
+                      required:
+                      - node
+                      - cpu
+                      - memory
+                      title: LargestPod
+                      type: object
+                    pending:
+                      description: The number of pods in the cluster that the scheduler
+                        has failed to place.
+                      format: int64
+                      type: integer
+                    pendingWithoutRoom:
+                      description: The number of those pods for which none of these
+                        nodes has room.
+                      format: int64
+                      type: integer
+                    stranded:
+                      description: The number of pods on unready nodes for which the
+                        other nodes have no room.
+                      format: int64
+                      type: integer
+                    text:
+                      description: The verdict and its reasons, in sentences.
+                      type: string
+                    verdict:
+                      description: One of the values below.
+                      type: string
+                  required:
+                  - verdict
+                  - text
+                  - pending
+                  - pendingWithoutRoom
+                  - stranded
+                  title: Fit
+                  type: object
+                memory:
+                  description: The memory. Its usage is the working set.
+                  properties:
+                    allocatable:
+                      description: What the nodes offer to pods at the end of the
+                        period, including cordoned and unready nodes. It is absent
+                        if no node is known then.
+                      type: number
+                    allocatablePoints:
+                      description: The mean of each step, or null if the step has
+                        no data.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                    growth:
+                      description: The growth of the requests, if it has been steady
+                        for about a day or more. `fullAt` is absent if it lies more
+                        than three times as far ahead.
+                      properties:
+                        fullAt:
+                          description: When the usage reaches its limit at this rate.
+                            It is absent without a limit.
+                          format: int64
+                          type: integer
+                        perHour:
+                          description: The growth, in bytes or inodes per hour.
+                          type: number
+                        since:
+                          description: The start of the time in which the growth was
+                            seen. It may have begun earlier.
+                          format: int64
+                          type: integer
+                      required:
+                      - perHour
+                      - since
+                      title: Growth
+                      type: object
+                    meanUsed:
+                      description: The mean usage over the time in which the nodes
+                        have samples.
+                      type: number
+                    requested:
+                      description: What their pods request then.
+                      type: number
+                    requestedPoints:
+                      description: The same for the requests.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                    usedPoints:
+                      description: The same for the usage.
+                      items:
+                        nullable: true
+                        type: number
+                      type: array
+                  required:
+                  - allocatablePoints
+                  - requestedPoints
+                  - usedPoints
+                  title: ResourceCapacity
+                  type: object
+                name:
+                  description: The value of the label, or `(empty)`, `(no label)`
+                    or `(unknown)`. It is empty for all nodes.
+                  type: string
+                nodes:
+                  description: The number of nodes at the end of the period.
+                  format: int64
+                  type: integer
+                pods:
+                  description: The number of unfinished pods on those nodes.
+                  format: int64
+                  type: integer
+                schedulable:
+                  description: The number of those nodes that are ready and not cordoned.
+                  format: int64
+                  type: integer
+                trend:
+                  description: Sentences on the growth of the requests, or why the
+                    history shows none.
+                  type: string
+              required:
+              - name
+              - nodes
+              - schedulable
+              - pods
+              - cpu
+              - memory
+              - trend
+              title: NodeGroup
+              type: object
+            groups:
+              description: The groups, sorted by name. A node counts with the last
+                value of the label that it had in the period.
+              items:
+                properties:
+                  cpu:
+                    description: The CPU.
+                    properties:
+                      allocatable:
+                        description: What the nodes offer to pods at the end of the
+                          period, including cordoned and unready nodes. It is absent
+                          if no node is known then.
+                        type: number
+                      allocatablePoints:
+                        description: The mean of each step, or null if the step has
+                          no data.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                      growth:
+                        description: The growth of the requests, if it has been steady
+                          for about a day or more. `fullAt` is absent if it lies more
+                          than three times as far ahead.
+                        properties:
+                          fullAt:
+                            description: When the usage reaches its limit at this
+                              rate. It is absent without a limit.
+                            format: int64
+                            type: integer
+                          perHour:
+                            description: The growth, in bytes or inodes per hour.
+                            type: number
+                          since:
+                            description: The start of the time in which the growth
+                              was seen. It may have begun earlier.
+                            format: int64
+                            type: integer
+                        required:
+                        - perHour
+                        - since
+                        title: Growth
+                        type: object
+                      meanUsed:
+                        description: The mean usage over the time in which the nodes
+                          have samples.
+                        type: number
+                      requested:
+                        description: What their pods request then.
+                        type: number
+                      requestedPoints:
+                        description: The same for the requests.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                      usedPoints:
+                        description: The same for the usage.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                    required:
+                    - allocatablePoints
+                    - requestedPoints
+                    - usedPoints
+                    title: ResourceCapacity
+                    type: object
+                  fit:
+                    description: Whether the requests fit at the end of the period.
+                      It is absent with the parameter `node`.
+                    properties:
+                      loss:
+                        description: The loss of the largest node whose pods would
+                          not all find room, or else of the largest node.
+                        properties:
+                          node:
+                            description: The node.
+                            type: string
+                          pods:
+                            description: The number of its pods that must move. Pods
+                              of DaemonSets and static pods do not.
+                            format: int64
+                            type: integer
+                          unplaced:
+                            description: The number of those pods that find no room.
+                            format: int64
+                            type: integer
+                        required:
+                        - node
+                        - pods
+                        - unplaced
+                        title: NodeLoss
+                        type: object
+                      mostCpu:
+                        description: The pod with the most CPU that still fits. It
+                          is absent if no node has room, or if the verdict is `unknown`.
+                        properties:
+                          cpu:
+                            description: Its allocatable CPU that is not requested.
+                            type: number
+                          memory:
+                            description: Its allocatable memory that is not requested.
+                            type: number
+                          node:
+                            description: The node.
+                            type: string
+                        required:
+                        - node
+                        - cpu
+                        - memory
+                        title: LargestPod
+                        type: object
+                      mostMemory:
+                        description: The same for memory.
+                        properties:
+                          cpu:
+                            description: Its allocatable CPU that is not requested.
+                            type: number
+                          memory:
+                            description: Its allocatable memory that is not requested.
+                            type: number
+                          node:
+                            description: The node.
+                            type: string
+                        required:
+                        - node
+                        - cpu
+                        - memory
+                        title: LargestPod
+                        type: object
+                      pending:
+                        description: The number of pods in the cluster that the scheduler
+                          has failed to place.
+                        format: int64
+                        type: integer
+                      pendingWithoutRoom:
+                        description: The number of those pods for which none of these
+                          nodes has room.
+                        format: int64
+                        type: integer
+                      stranded:
+                        description: The number of pods on unready nodes for which
+                          the other nodes have no room.
+                        format: int64
+                        type: integer
+                      text:
+                        description: The verdict and its reasons, in sentences.
+                        type: string
+                      verdict:
+                        description: One of the values below.
+                        type: string
+                    required:
+                    - verdict
+                    - text
+                    - pending
+                    - pendingWithoutRoom
+                    - stranded
+                    title: Fit
+                    type: object
+                  memory:
+                    description: The memory. Its usage is the working set.
+                    properties:
+                      allocatable:
+                        description: What the nodes offer to pods at the end of the
+                          period, including cordoned and unready nodes. It is absent
+                          if no node is known then.
+                        type: number
+                      allocatablePoints:
+                        description: The mean of each step, or null if the step has
+                          no data.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                      growth:
+                        description: The growth of the requests, if it has been steady
+                          for about a day or more. `fullAt` is absent if it lies more
+                          than three times as far ahead.
+                        properties:
+                          fullAt:
+                            description: When the usage reaches its limit at this
+                              rate. It is absent without a limit.
+                            format: int64
+                            type: integer
+                          perHour:
+                            description: The growth, in bytes or inodes per hour.
+                            type: number
+                          since:
+                            description: The start of the time in which the growth
+                              was seen. It may have begun earlier.
+                            format: int64
+                            type: integer
+                        required:
+                        - perHour
+                        - since
+                        title: Growth
+                        type: object
+                      meanUsed:
+                        description: The mean usage over the time in which the nodes
+                          have samples.
+                        type: number
+                      requested:
+                        description: What their pods request then.
+                        type: number
+                      requestedPoints:
+                        description: The same for the requests.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                      usedPoints:
+                        description: The same for the usage.
+                        items:
+                          nullable: true
+                          type: number
+                        type: array
+                    required:
+                    - allocatablePoints
+                    - requestedPoints
+                    - usedPoints
+                    title: ResourceCapacity
+                    type: object
+                  name:
+                    description: The value of the label, or `(empty)`, `(no label)`
+                      or `(unknown)`. It is empty for all nodes.
+                    type: string
+                  nodes:
+                    description: The number of nodes at the end of the period.
+                    format: int64
+                    type: integer
+                  pods:
+                    description: The number of unfinished pods on those nodes.
+                    format: int64
+                    type: integer
+                  schedulable:
+                    description: The number of those nodes that are ready and not
+                      cordoned.
+                    format: int64
+                    type: integer
+                  trend:
+                    description: Sentences on the growth of the requests, or why the
+                      history shows none.
+                    type: string
+                required:
+                - name
+                - nodes
+                - schedulable
+                - pods
+                - cpu
+                - memory
+                - trend
+                title: NodeGroup
+                type: object
+              type: array
+            label:
+              description: The parameter `nodeLabel`.
+              type: string
+            labels:
+              description: The labels that divide the nodes at the end of the period
+                into 2 to 100 groups.
+              items:
+                type: string
+              type: array
+            notes:
+              description: Sentences on what the result ignores, and on the labels
+                that it uses.
+              items:
+                type: string
+              type: array
+            start:
+              description: The time at which the first step begins.
+              format: int64
+              type: integer
+            step:
+              description: The length of a step, in seconds.
+              format: int64
+              type: integer
+          required:
+          - start
+          - step
+          - labels
+          - all
+          - groups
+          - notes
+          title: NodeCapacity
+          type: object
+        nodesError:
+          description: Why `nodes` is absent, such as a right that the caller lacks.
+          type: string
+        to:
+          description: The end of the period, exclusive. It is no later than the end
+            of the newest slot.
+          format: int64
+          type: integer
+      required:
+      - from
+      - to
+      - hours
+      - coverage
+      title: Capacities
+      type: object
     Container:
       description: The history of one container, which continues when it restarts.
         In the response for a single pod, it also has its state.
@@ -3192,6 +3895,31 @@ info:
   version: v1
 openapi: 3.0.3
 paths:
+  /api/v1/capacity:
+    get:
+      operationId: capacities
+      parameters:
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/capacity-window'
+      - $ref: '#/components/parameters/capacity-step'
+      - $ref: '#/components/parameters/capacity-nodeLabel'
+      - $ref: '#/components/parameters/capacity-namespaceLabel'
+      - $ref: '#/components/parameters/capacity-namespace'
+      - $ref: '#/components/parameters/capacity-node'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Capacities'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Whether the requests fit the nodes, and the core-hours and GiB-hours
+        of namespaces
   /api/v1/event:
     get:
       operationId: events

@@ -38,6 +38,8 @@ type Config struct {
 	Health Health
 	// Trends, if not nil, serves the growth and volume routes. Agents leave it nil.
 	Trends Trends
+	// Capacities, if not nil, serves the capacity route. Agents leave it nil.
+	Capacities Capacities
 	// Rankings, if not nil, serves the top route.
 	Rankings Rankings
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
@@ -82,6 +84,7 @@ func Routes() []string { return slices.Sorted(maps.Keys(new(handler).routes())) 
 
 func (h *handler) routes() map[string]gin.HandlerFunc {
 	return map[string]gin.HandlerFunc{
+		"/api/v1/capacity":                        h.capacity,
 		"/api/v1/event":                           h.events,
 		"/api/v1/event/:namespace":                h.events,
 		"/api/v1/growth":                          h.growth,

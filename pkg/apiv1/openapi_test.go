@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/capacity"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
@@ -36,8 +37,8 @@ func parameters() []parameter {
 	return []parameter{
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
 			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or 1h for events and `top`. For workloads it is the retention in whole days, but at least 24h and at most 14d."},
-		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive: Unix seconds, RFC 3339 or [another form](../api.md#times-and-durations)."},
-		{"end", all + " growth volume", typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
+		{"start", all + " capacity", typed("string"), "1795230000", "The start of the period, inclusive: Unix seconds, RFC 3339 or [another form](../api.md#times-and-durations)."},
+		{"end", all + " capacity growth volume", typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
 		{"step", series + " top", typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
 			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps, or " + strconv.Itoa(top.MaxSteps) + " for `top`."},
 		{"agg", series, oneOf("mean", "max", "min", "last"), "max", "How the slots of a step are combined. For counters, `mean` returns the last value."},
@@ -57,9 +58,9 @@ func parameters() []parameter {
 		{"limit", "node pod workload event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
 			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
 		{"q", series + " workload top health", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
-		{"partial", all + " problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
-		{"timeout", all + " problem health growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
-			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, growth and volumes, and at least 2m for more than 26 hours."},
+		{"partial", all + " capacity problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"timeout", all + " capacity problem health growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
+			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, capacity, growth and volumes, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
 		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](responses.md) to sort by."},
@@ -68,15 +69,22 @@ func parameters() []parameter {
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
 		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},
 		{"cached", "health", flag, true, "Return at once, with only the traffic that is in memory. That includes the workloads with errors."},
+		{"window", "capacity", typed("string"), "6h", "The length of the period. The default is the same as for workloads."},
+		{"step", "capacity", typed("string"), "5m", "The distance between points, a multiple of the resolution. A period has at most " +
+			strconv.Itoa(capacity.MaxSteps) + " steps, and by default about " + strconv.Itoa(capacitySteps) + "."},
+		{"nodeLabel", "capacity", typed("string"), "topology.kubernetes.io/zone", "Also return the groups of nodes that have the same value of this label."},
+		{"namespaceLabel", "capacity", typed("string"), "team", "Add up the hours of the namespaces that have the same value of this label."},
+		{"namespace", "capacity", typed("string"), "shop", "Return only the hours of this namespace, and no nodes."},
+		{"node", "capacity", typed("string"), "node-1", "Count only this node and its pods. The result then has no `fit`."},
 		{"lowerLimits", "workload", flag, true, "Also recommend lower memory limits, and limits for containers that have none."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}
 }
 
-// id is unique, although the top route gives some names another meaning.
+// id is unique, although the top and capacity routes give some names another meaning.
 func (p parameter) id() string {
-	if p.on == "top" {
-		return "top-" + p.name
+	if p.on == "top" || p.on == "capacity" {
+		return p.on + "-" + p.name
 	}
 	return p.name
 }
@@ -94,8 +102,16 @@ func (p parameter) appliesTo(route string) bool {
 
 func kindOf(route string) string { return strings.Split(route, "/")[3] }
 
+func plural(kind string) string {
+	if kind == "capacity" {
+		return "capacities"
+	}
+	return kind + "s"
+}
+
 // summaries describes each of [Routes].
 var summaries = map[string]string{
+	"/api/v1/capacity":                        "Whether the requests fit the nodes, and the core-hours and GiB-hours of namespaces",
 	"/api/v1/event":                           "What happened in the cluster, newest first",
 	"/api/v1/event/:namespace":                "What happened in a namespace",
 	"/api/v1/growth":                          "The containers of some pods whose memory grows steadily",
@@ -145,7 +161,7 @@ func openAPI(t *testing.T) object {
 	}
 	for _, route := range Routes() {
 		list := []object{}
-		id := kindOf(route) + "s"
+		id := plural(kindOf(route))
 		body := content(strings.ToUpper(id[:1]) + id[1:])
 		for _, m := range segment.FindAllStringSubmatch(route, -1) {
 			schema := typed("string")
@@ -217,6 +233,8 @@ func schemas(t *testing.T) object {
 	workloads["properties"].(object)["trafficFailed"] = described(object{"type": "boolean"}, "Whether reading the traffic has failed, so that another request may succeed.")
 	growing := schemaOf(reflect.TypeFor[GrowthList]())["properties"].(object)
 	growing["coverage"] = ref("Coverage")
+	fitting := schemaOf(reflect.TypeFor[Capacity]())["properties"].(object)
+	fitting["coverage"] = ref("Coverage")
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
@@ -227,6 +245,8 @@ func schemas(t *testing.T) object {
 	unwatched := record(object{"node": text, "kind": text, "from": number, "to": number, "why": text}, "from", "to", "why")
 	uncollected := record(object{"source": text, "node": text, "from": number, "to": number, "why": text, "error": text}, "source", "from", "to", "why")
 	return object{
+		"Capacities": record(fitting, "from", "to", "hours", "coverage"),
+
 		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
 		"Healths":  record(states, "health", "total", "critical", "warning", "coverage"),
 		"Growths":  record(growing, "containers", "coverage"),

@@ -42,7 +42,7 @@ func TestReferenceResponses(t *testing.T) {
 		kinds = append(kinds, kindOf(route))
 	}
 	for _, kind := range slices.Compact(kinds) {
-		title := strings.ToUpper(kind[:1]) + kind[1:] + "s"
+		title := strings.ToUpper(kind[:1]) + plural(kind)[1:]
 		page += golden.Row(golden.Code("/api/v1/"+kind), sectionLink(title))
 	}
 	page += golden.Row("any that fails", sectionLink("Error"))

@@ -75,6 +75,7 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	New(Config{
 		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems), Health: new(someHealth),
 		Trends:      someTrends{},
+		Capacities:  someCapacities{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
@@ -90,7 +91,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed := slices.Concat(workloadParameters, topParameters, eventParameters, problemParameters, volumeParameters)
+	parsed := slices.Concat(workloadParameters, topParameters, eventParameters, problemParameters, volumeParameters, capacityParameters)
 	for _, m := range regexp.MustCompile(`case "(.*)":`).FindAllStringSubmatch(string(source), -1) {
 		parsed = append(parsed, strings.Split(m[1], `", "`)...)
 	}
@@ -100,6 +101,10 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 		for _, route := range Routes() {
 			namesake := func(o parameter) bool { return o.name == p.name && o.on != p.on }
 			if (p.on == "top") != (kindOf(route) == "top") && slices.ContainsFunc(parameters(), namesake) {
+				continue
+			}
+			replaces := func(o parameter) bool { return namesake(o) && o.appliesTo(route) }
+			if !p.appliesTo(route) && slices.ContainsFunc(parameters(), replaces) {
 				continue
 			}
 			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node", "unsampled"}, p.name)
@@ -147,7 +152,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 			if slices.Contains([]string{"problem", "health", "retention", "growth", "volume"}, kind) {
 				period = ""
 			}
-			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+kind[1:]+"s"
+			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+plural(kind)[1:]
 			if w.Code != http.StatusOK && more != "" {
 				name = "Error"
 			}

@@ -27,7 +27,7 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanSum | roster.CanEvaluate | roster.CanComputeQuantiles
+const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanSum | roster.CanEvaluate | roster.CanComputeQuantiles | roster.CanReportCapacity
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {

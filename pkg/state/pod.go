@@ -33,12 +33,28 @@ type PodSpec struct {
 	Containers []Container `json:"containers"`
 	// Resources are those of the pod as a whole (spec.resources), not the sum of its containers'.
 	Resources
+	// Overhead is what the pod's RuntimeClass adds to its requests. Release 9bb9f453 and earlier ones drop this field.
+	Overhead Amounts `json:"overhead,omitempty"`
+
 	HostNetwork   bool   `json:"hostNetwork,omitempty"`
 	PriorityClass string `json:"priorityClass,omitempty"`
 	RestartPolicy string `json:"restartPolicy,omitempty"`
 	// QOS is the quality of service class: Guaranteed, Burstable or BestEffort.
 	QOS    string  `json:"qos,omitempty"`
 	Claims []Claim `json:"claims,omitempty"`
+}
+
+// Request returns the amount of a resource that the scheduler reserves for the pod.
+func (s *PodSpec) Request(resource string) float64 {
+	var running, starting float64
+	for _, c := range s.Containers { // An init container runs beside the sidecars that precede it.
+		if c.Role == Init {
+			starting = max(starting, running+c.Requests.Of(resource))
+		} else {
+			running += c.Requests.Of(resource)
+		}
+	}
+	return cmp.Or(s.Requests.Of(resource), max(running, starting)) + s.Overhead.Of(resource)
 }
 
 // Resources are the requests and limits in force. During an in-place resize, they are the old ones

@@ -55,6 +55,16 @@ func (c *Client) cannotRecord(agent string) bool {
 	return s == roster.Alive && !m.Capabilities.Has(roster.CanRecord)
 }
 
+// cannotRun reports whether an agent is alive and lacks a capability that a query needs.
+func (c *Client) cannotRun(agent string, q *states.Query) bool {
+	need := roster.CanRecord
+	if q.Capacity != nil || q.Occupancy != nil {
+		need |= roster.CanReportCapacity
+	}
+	m, s := c.roster.Lookup(identity.Agent, agent)
+	return s == roster.Alive && !m.Capabilities.Has(need)
+}
+
 func encodeBody[T state.Update | states.Request | eval.Request](node string, v T) ([]byte, error) {
 	body, err := json.Marshal(v)
 	if err == nil && len(body) > states.MaxBody {
@@ -80,12 +90,12 @@ type StatesReply struct {
 }
 
 // States runs a query on a node's log, extended by its tail. Once the result is whole, it calls each
-// for every record. If the read plan is joined or the agent stores no logs, States fetches the logs and
+// for every record. If the read plan is joined or the agent cannot run the query, States fetches the logs and
 // samples that exist, and runs the query locally. Cancellation, reserve and errors work as in
 // [Client.Select].
 func (c *Client) States(ctx context.Context, node string, q *states.Query, tail Tail, reserve func(bytes int) bool, each func([]byte) error) (reply StatesReply, err error) {
 	var records [][]byte
-	if c.joined() || c.cannotRecord(c.agentFor(node)) {
+	if c.joined() || c.cannotRun(c.agentFor(node), q) {
 		reply, records, err = c.statesLocally(ctx, node, q, tail(true).Log, reserve)
 	} else {
 		reply, records, err = c.fetchStates(ctx, node, states.Request{Query: *q, Tail: tail(false)}, c.budgetFor(q.Period), reserve)

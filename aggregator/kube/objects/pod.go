@@ -41,7 +41,7 @@ func (c *converter) pod(p *corev1.Pod) *state.Object {
 func (c *converter) spec(p *corev1.Pod) *state.PodSpec {
 	s := &state.PodSpec{
 		HostNetwork: p.Spec.HostNetwork, PriorityClass: c.str(p.Spec.PriorityClassName),
-		RestartPolicy: c.str(string(p.Spec.RestartPolicy)), QOS: c.str(string(p.Status.QOSClass)),
+		RestartPolicy: c.str(string(p.Spec.RestartPolicy)), QOS: c.str(string(p.Status.QOSClass)), Overhead: c.amounts(p.Spec.Overhead),
 	}
 	for i := range p.Spec.InitContainers {
 		container, role := &p.Spec.InitContainers[i], state.Init

@@ -204,6 +204,7 @@ func aggregator(t *testing.T) string {
 		{"namespace":"data","name":"data-postgres-0","capacity":107374182400,"available":4294967296,"used":0.96,"growth":{"perHour":1073741824,"since":1,"fullAt":%d}},
 		{"node":"node-1","name":"/","capacity":107374182400,"available":64424509440,"used":0.4,"inodesUsed":0.9,"inodeGrowth":{"perHour":900,"since":1,"fullAt":%d}}],"total":3,%s`,
 		now.Unix()+4*3600, now.Unix()+90*3600, complete), "volume")
+	serve(func(r *http.Request) string { return capacityFields(r) + "," + coverageOf(r) }, "capacity")
 	fixed(`"volumes":[],`+complete, "volume/nope")
 	serve(func(r *http.Request) string {
 		if r.FormValue("pods") != "shop/"+cart {
@@ -232,6 +233,10 @@ func aggregator(t *testing.T) string {
 			return result("container", "app", 0.8)
 		case strings.Contains(query, "container_fs"):
 			return result("container", "app", 3<<20)
+		case strings.Contains(query, "drop_total"):
+			return result("device", "eth0", 12)
+		case strings.Contains(query, "completed_total"):
+			return result("device", "sda", 0.0042)
 		case strings.Contains(query, "io_time"):
 			return result("device", "sda", 0.25)
 		}

@@ -36,16 +36,16 @@ func joinWarnings(warnings []string) string {
 	return strings.Join(slices.Concat(ofSources, others), "; ")
 }
 
-// collected holds the throttling and the disk I/O of a report. Their sources are optional, so a
+// collected holds the throttling, the disk I/O or the dropped packets of a report. Their sources are optional, so a
 // failure only adds a remark.
 type collected struct {
-	// Activity is by the name of a pod's container, or of a node's disk.
+	// Activity is by the name of a pod's container, or of a node's disk or network interface.
 	Activity map[string]*activity `json:"activity,omitempty"`
 	// ActivityNote explains what Activity lacks.
 	ActivityNote string `json:"activityNote,omitempty"`
 }
 
-// An activity summarizes a container or a disk over a period. A nil field is unknown.
+// An activity summarizes a container, a disk or a network interface over a period. A nil field is unknown.
 type activity struct {
 	// Throttled is the share of the CPU periods in which a container reached its limit.
 	Throttled *float64 `json:"throttled,omitempty"`
@@ -54,6 +54,12 @@ type activity struct {
 	Written *float64 `json:"written,omitempty"`
 	// Busy is the share of the time in which a disk had requests in progress.
 	Busy *float64 `json:"busy,omitempty"`
+	// ReadLatency and WriteLatency are the mean durations of a disk's requests, in seconds.
+	ReadLatency  *float64 `json:"readLatency,omitempty"`
+	WriteLatency *float64 `json:"writeLatency,omitempty"`
+	// DroppedIn and DroppedOut count the packets that a network interface has dropped.
+	DroppedIn  *float64 `json:"droppedIn,omitempty"`
+	DroppedOut *float64 `json:"droppedOut,omitempty"`
 }
 
 // A measure is a PromQL query for one field of activities.
@@ -82,12 +88,29 @@ func (d *collected) readDisks(ctx context.Context, c *client.Client, node string
 	of := func(function, metric string) string {
 		return fmt.Sprintf(`sum by (device) (%s(%s{node=%q, %s}[%s]))`, function, metric, node, physical, seconds(p.since))
 	}
+	mean := func(seconds, requests string) string {
+		return of("increase", seconds) + " / " + of("increase", requests)
+	}
 	d.read(ctx, c, p.end, "device", "disk I/O", []measure{
 		{of("increase", "node_disk_read_bytes_total"), func(a *activity, v *float64) { a.Read = v }},
 		{of("increase", "node_disk_written_bytes_total"), func(a *activity, v *float64) { a.Written = v }},
 		{of("rate", "node_disk_io_time_seconds_total"), func(a *activity, v *float64) { a.Busy = v }},
+		{mean("node_disk_read_time_seconds_total", "node_disk_reads_completed_total"), func(a *activity, v *float64) { a.ReadLatency = v }},
+		{mean("node_disk_write_time_seconds_total", "node_disk_writes_completed_total"), func(a *activity, v *float64) { a.WriteLatency = v }},
 	})
 	d.noteIfEmpty("No data on disk I/O in this period from the source proc.")
+}
+
+// readInterfaces reads the packets that a node's network interfaces have dropped.
+func (d *collected) readInterfaces(ctx context.Context, c *client.Client, node string, p period) {
+	increase := func(metric string) string {
+		return fmt.Sprintf(`sum by (device) (increase(%s{node=%q, device!="lo"}[%s]))`, metric, node, seconds(p.since))
+	}
+	d.read(ctx, c, p.end, "device", "dropped packets", []measure{
+		{increase("node_network_receive_drop_total"), func(a *activity, v *float64) { a.DroppedIn = v }},
+		{increase("node_network_transmit_drop_total"), func(a *activity, v *float64) { a.DroppedOut = v }},
+	})
+	d.noteIfEmpty("No data on dropped packets in this period from the source host.")
 }
 
 // read runs queries whose series are named by a label. subject is for the note.
@@ -127,9 +150,12 @@ func (d *collected) noteIfEmpty(note string) {
 func (d *collected) collectedTable(title, since string) table {
 	t := table{columns: []column{
 		{title: title}, {title: "CPU THROTTLED, " + since, rank: never}, {title: "DISK READ, " + since, rank: never}, {title: "WRITTEN", rank: never}, {title: "BUSY", rank: never},
+		{title: "READ LATENCY", rank: never}, {title: "WRITE LATENCY", rank: never}, {title: "PACKETS DROPPED IN, " + since, rank: never}, {title: "OUT", rank: never},
 	}}
 	share := func(v float64) string { return fmt.Sprintf("%.0f%%", 100*v) }
 	size := func(v float64) string { return obs.Bytes(int64(v)) }
+	latency := func(v float64) string { return fmt.Sprintf("%.1fms", 1000*v) }
+	whole := func(v float64) string { return fmt.Sprintf("%.0f", v) }
 	for _, name := range slices.Sorted(maps.Keys(d.Activity)) {
 		a, row := d.Activity[name], []string{name}
 		add := func(v *float64, format func(float64) string) {
@@ -143,6 +169,10 @@ func (d *collected) collectedTable(title, since string) table {
 		add(a.Read, size)
 		add(a.Written, size)
 		add(a.Busy, share)
+		add(a.ReadLatency, latency)
+		add(a.WriteLatency, latency)
+		add(a.DroppedIn, whole)
+		add(a.DroppedOut, whole)
 		t.rows = append(t.rows, row)
 	}
 	return t

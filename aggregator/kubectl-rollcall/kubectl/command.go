@@ -41,6 +41,7 @@ Prometheus. After "kubectl rollcall", type:
   top pods -A --since 1d --search db  find a pod, also one that is gone
   workload deployment/cart -n shop    its revisions, and recommended resources
   volumes                             how full volumes are, and when they fill
+  capacity                            whether the requests fit, and core-hours
   query 'sum(kube_pod_info)'          PromQL, now or with --since over a period
   missing                             the nodes that do not respond
   page                                all of this in a browser
@@ -142,7 +143,11 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	for _, c := range []*cobra.Command{newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newHealth(o), newQuery(o)} {
+	queries := []*cobra.Command{
+		newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newCapacity(o),
+		newEvents(o), newProblems(o), newHealth(o), newQuery(o),
+	}
+	for _, c := range queries {
 		fs := c.PersistentFlags()
 		fs.BoolVar(&o.strict, "strict", false, "fail if a node is missing, or if history is lost or unwatched")
 		root.AddCommand(c)

@@ -59,6 +59,8 @@ type nodeReport struct {
 	*usages
 	happened
 	collected
+	nodeRequests
+	Network collected `json:"network"`
 
 	// title explains a period that ends with the node's last sample.
 	title      string
@@ -109,14 +111,20 @@ func (o *options) describeNode(ctx context.Context, c *client.Client, name strin
 	r.usages, r.node, r.pods = node, *node, *pods
 	node.Items, node.StatesError = slices.Concat(node.Items, pods.Items), pods.StatesError
 	r.readDisks(ctx, c, name, p)
+	r.Network.readInterfaces(ctx, c, name, p)
+	r.readRequests(ctx, c, name, p.end)
 	node.cover(node.coverage.merge(pods.coverage).merge(o.readEvents(ctx, c, &r.happened, "event", p, "node", name)))
 	return r, nil
 }
 
 func (r *nodeReport) tables() []table {
-	return []table{{title: r.title}, r.node.table(), r.collectedTable("DISK", r.Since), r.pods.table(), eventTable(r.Events, r.now, true, true)}
+	interfaces := r.Network.collectedTable("INTERFACE", r.Since)
+	interfaces.needsHeader = true
+	return []table{
+		{title: r.title}, r.node.table(), r.requestsTable(), r.collectedTable("DISK", r.Since), interfaces, r.pods.table(), eventTable(r.Events, r.now, true, true),
+	}
 }
 
 func (r *nodeReport) remarks() []string {
-	return slices.Concat(r.collectedNotes(), r.notes(), r.usages.remarks())
+	return slices.Concat(r.requestsNotes(), r.collectedNotes(), r.Network.collectedNotes(), r.notes(), r.usages.remarks())
 }

@@ -96,6 +96,7 @@ func (s *Story) constants() (all []Change) {
 	}
 	for _, w := range s.workloads {
 		add(state.KindNamespace, "", w.Namespace, phase("kube_namespace_status_phase", "Active"))
+		all[len(all)-1].Object.Labels = state.Labels{{"team", teamOf(w.Namespace)}}
 		for _, p := range w.pods {
 			if v := p.volume; v != nil {
 				add(state.KindClaim, p.Namespace, v.claim, phase("kube_persistentvolumeclaim_status_phase", "Bound"),
@@ -104,4 +105,15 @@ func (s *Story) constants() (all []Change) {
 		}
 	}
 	return all
+}
+
+// teamOf returns the team that owns a namespace.
+func teamOf(namespace string) string {
+	switch namespace {
+	case "kube-system", "logging", "ingress":
+		return "platform"
+	case "shop":
+		return "storefront"
+	}
+	return "analytics"
 }

@@ -72,5 +72,9 @@ func (n *Node) Object(t int64) *state.Object {
 		}
 		node.Taints = append(node.Taints, state.Taint{Key: "node.kubernetes.io/unreachable", Effect: "NoExecute"})
 	}
-	return &state.Object{Created: n.Created, Node: node, Labels: state.Labels{{"kubernetes.io/hostname", n.Name}, {"topology.kubernetes.io/zone", n.Zone}}}
+	pool := "general"
+	if n.Name == "node-2" { // It runs the databases.
+		pool = "data"
+	}
+	return &state.Object{Created: n.Created, Node: node, Labels: state.Labels{{"kubernetes.io/hostname", n.Name}, {"pool", pool}, {"topology.kubernetes.io/zone", n.Zone}}}
 }

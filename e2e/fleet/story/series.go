@@ -112,6 +112,9 @@ func (n *Node) Proc(t int64, add AddFunc) {
 	add("node_disk_written_bytes_total", io.written, "device", device)
 	add("node_disk_reads_completed_total", math.Floor(io.read/diskRequest), "device", device)
 	add("node_disk_writes_completed_total", math.Floor(io.written/diskRequest), "device", device)
+	const readLatency, writeLatency = 0.0008, 0.002 // seconds
+	add("node_disk_read_time_seconds_total", math.Floor(io.read/diskRequest)*readLatency, "device", device)
+	add("node_disk_write_time_seconds_total", math.Floor(io.written/diskRequest)*writeLatency, "device", device)
 	const diskSpeed = 100e6 // bytes per second
 	add("node_disk_io_time_seconds_total", ticks((io.read+io.written)/diskSpeed), "device", device)
 }

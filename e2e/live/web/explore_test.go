@@ -183,6 +183,6 @@ func testNodeGroups(b *tab, s *story) {
 
 	u = visit(b, s.page)
 	eval[any](b, `document.getElementById("group").focus()`)
-	b.write("p")
-	u.find("#nodes p", "No node has a label for its pool")
+	b.write("i")
+	u.find("#nodes p", "No node has a label for its instance type")
 }

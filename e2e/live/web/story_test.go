@@ -35,6 +35,7 @@ func TestStory_Slow(t *testing.T) {
 		{"how full is the volume", testVolume},
 		{"when is the next kill", testLeak},
 		{"what is wasted", testWaste},
+		{"will it fit", testCapacity},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
 		{"which service fails most", testHealth},

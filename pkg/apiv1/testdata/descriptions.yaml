@@ -516,6 +516,101 @@
     notEvaluated: The number of rules that fail or lack a metric.
     loadErrors: The number of files and objects that failed to load.
 
+- title: Capacities
+  about: The response of `/api/v1/capacity`. [Capacity](../capacity.md) explains how it is computed.
+  fields:
+    from: The start of the period.
+    to: The end of the period, exclusive. It is no later than the end of the newest slot.
+    nodes: The nodes. It is absent for a `namespace`, and if `nodesError` is set.
+    nodesError: Why `nodes` is absent, such as a right that the caller lacks.
+    hours: What the namespaces that the caller may see have requested and used.
+
+- title: NodeCapacity
+  about: The selected nodes, and their groups by a label.
+  fields:
+    start: The time at which the first step begins.
+    step: The length of a step, in seconds.
+    label: The parameter `nodeLabel`.
+    labels: The labels that divide the nodes at the end of the period into 2 to 100 groups.
+    all: All selected nodes.
+    groups: The groups, sorted by name. A node counts with the last value of the label that it had in the period.
+    notes: Sentences on what the result ignores, and on the labels that it uses.
+
+- title: NodeGroup
+  about: Some nodes, and the pods on them.
+  fields:
+    name: The value of the label, or `(empty)`, `(no label)` or `(unknown)`. It is empty for all nodes.
+    nodes: The number of nodes at the end of the period.
+    schedulable: The number of those nodes that are ready and not cordoned.
+    pods: The number of unfinished pods on those nodes.
+    cpu: The CPU.
+    memory: The memory. Its usage is the working set.
+    fit: Whether the requests fit at the end of the period. It is absent with the parameter `node`.
+    trend: Sentences on the growth of the requests, or why the history shows none.
+
+- title: ResourceCapacity
+  about: The CPU or the memory of some nodes. Requests count as for the scheduler, and usage is the sum of the pods.
+  fields:
+    allocatable: What the nodes offer to pods at the end of the period, including cordoned and unready nodes. It is absent if no node is known then.
+    requested: What their pods request then.
+    meanUsed: The mean usage over the time in which the nodes have samples.
+    allocatablePoints: The mean of each step, or null if the step has no data.
+    requestedPoints: The same for the requests.
+    usedPoints: The same for the usage.
+    growth: The growth of the requests, if it has been steady for about a day or more. `fullAt` is absent if it lies more than three times as far ahead.
+
+- title: Fit
+  about: Whether the requests fit some nodes. It ignores taints and affinities.
+  fields:
+    verdict: One of the values below.
+    text: The verdict and its reasons, in sentences.
+    mostCpu: The pod with the most CPU that still fits. It is absent if no node has room, or if the verdict is `unknown`.
+    mostMemory: The same for memory.
+    pending: The number of pods in the cluster that the scheduler has failed to place.
+    pendingWithoutRoom: The number of those pods for which none of these nodes has room.
+    stranded: The number of pods on unready nodes for which the other nodes have no room.
+    loss: The loss of the largest node whose pods would not all find room, or else of the largest node.
+  values:
+    verdict:
+      fits: The pods of any one node would find room on the others.
+      tight: Some pods would find no room after the loss of a node, or no node is ready.
+      pending: Pods lack a node now. For a group, only the pods for which it has no room count.
+      unknown: The states of some nodes or pods are missing.
+      empty: The group has no nodes at the end of the period.
+
+- title: LargestPod
+  about: The room that one schedulable node has left.
+  fields:
+    node: The node.
+    cpu: Its allocatable CPU that is not requested.
+    memory: Its allocatable memory that is not requested.
+
+- title: NodeLoss
+  about: What happens to the pods of a lost node.
+  fields:
+    node: The node.
+    pods: The number of its pods that must move. Pods of DaemonSets and static pods do not.
+    unplaced: The number of those pods that find no room.
+
+- title: CapacityHours
+  about: The requests and the usage of the pods on nodes, added up over the period.
+  fields:
+    label: The parameter `namespaceLabel`.
+    labels: The labels of the namespaces in the result.
+    items: The namespaces or their groups, sorted by name. A namespace counts with the last value of the label that it had in the period.
+    sum: The sum of the items.
+    notes: Sentences on the labels and the time that the result uses.
+
+- title: ResourceHours
+  about: A namespace, or the namespaces with one value of a label.
+  fields:
+    name: The namespace or the value of the label, or `(empty)`, `(no label)` or `(unknown)`.
+    namespaces: The number of namespaces.
+    requestedCoreHours: The requested CPU, in core-hours.
+    usedCoreHours: The used CPU, in core-hours.
+    requestedGibHours: The requested memory, in GiB-hours.
+    usedGibHours: The working set, in GiB-hours.
+
 - title: Growths
   about: The growth of memory in some pods.
   fields:

@@ -48,6 +48,8 @@ const (
 	// CanAbridge means that the agent accepts standing operations (eval.Standing), and that a request for its newest values may
 	// have a base (wire.Base) and attachments (peer.Attachments).
 	CanAbridge
+	// CanReportCapacity means that an agent with CanRecord runs the operations of package capacity.
+	CanReportCapacity
 )
 
 // Has reports whether c includes every capability in want.

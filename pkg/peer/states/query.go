@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/join"
+	"github.com/rollcall-metrics/rollcall/pkg/report/capacity"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
@@ -59,11 +60,15 @@ type Query struct {
 	Top *top.Operation `json:"top,omitempty"`
 	// Events lists what happened.
 	Events *events.Request `json:"events,omitempty"`
+	// Capacity adds up requests and usage over time, and Occupancy the requests at one time. Both need roster.CanReportCapacity.
+	Capacity  *capacity.History   `json:"capacity,omitempty"`
+	Occupancy *capacity.Occupancy `json:"occupancy,omitempty"`
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
 func (q *Query) NeedsSamples() bool {
-	return q.Workloads != nil && !q.Workloads.NoSamples || q.Join != nil || q.Top != nil
+	hasUsage := q.Workloads != nil && !q.Workloads.NoSamples
+	return hasUsage || q.Join != nil || q.Top != nil || q.Capacity != nil
 }
 
 // NeedsStates reports whether a log is worth a request to a node whose samples are not needed.
@@ -84,7 +89,7 @@ func (q *Query) LogFilter() *state.Filter {
 		f.Outlines = q.Select.NeedsOnlyOutlines()
 	case q.Aggregate != nil:
 		f.Outlines = q.Aggregate.NeedsOnlyOutlines()
-	case q.Workloads != nil, q.Pods != nil, q.Top != nil, q.Events != nil:
+	case q.Workloads != nil, q.Pods != nil, q.Top != nil, q.Events != nil, q.Capacity != nil:
 		f.Outlines = true
 	}
 	return &f
@@ -117,6 +122,10 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 		return q.Top.Run(s, &q.Filter, yield)
 	case q.Events != nil:
 		return q.Events.Run(s, yield)
+	case q.Capacity != nil:
+		return q.Capacity.Run(s, &q.Filter, yield)
+	case q.Occupancy != nil:
+		return q.Occupancy.Run(s, yield)
 	default:
 		return errors.New("the query has no known operation")
 	}

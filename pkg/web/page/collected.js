@@ -1,11 +1,11 @@
-// Charts of throttling and disk I/O. Their sources are optional, so a line of
+// Charts of throttling, disks and dropped packets. Their sources are optional, so a line of
 // text replaces a chart without data, and nothing here fails a view.
 import { node as agent, now, ownFailure } from './api.js';
 import { Chart } from './chart.js';
 import { h, replace } from './dom.js';
 import { highest, newest, readSteps, stepsOf } from './history.js';
 import { equals, oneOf, plainWarning } from './promql.js';
-import { bytesPerSecond, percent, wholePercent } from './units.js';
+import { bytesPerSecond, percent, plain, seconds, wholePercent } from './units.js';
 import { warning } from './warnings.js';
 
 const points = 150; // of each series
@@ -54,14 +54,31 @@ const busy = {
   queries: rate => [[({ device }) => device, `sum by (device) (${rate('node_disk_io_time_seconds_total', physical)})`]],
 };
 
+const meanLatency = (rate, time, requests) => `sum by (device) (${rate(time, physical)}) / sum by (device) (${rate(requests, physical)})`;
+
+const latency = {
+  title: 'Disks: mean latency of a request', unit: seconds, subject: 'disk latency', absent: 'no disk has completed a request',
+  queries: rate => [
+    [({ device }) => `${device} read`, meanLatency(rate, 'node_disk_read_time_seconds_total', 'node_disk_reads_completed_total')],
+    [({ device }) => `${device} write`, meanLatency(rate, 'node_disk_write_time_seconds_total', 'node_disk_writes_completed_total')],
+  ],
+};
+
+const drops = {
+  title: 'Network: packets dropped per second', unit: plain, subject: 'dropped packets',
+  queries: rate => [[() => 'incoming', `sum(${rate('node_network_receive_drop_total')})`], [() => 'outgoing', `sum(${rate('node_network_transmit_drop_total')})`]],
+};
+
 const containerDisks = transfer('container_fs_reads_bytes_total', 'container_fs_writes_bytes_total');
 const cadvisor = 'the source cadvisor (Helm value sources.kubeletMetrics)';
 
 export const ofPod = (page, namespace, pod) => new Collected(page, cadvisor, [throttling('container', ({ container }) => container), containerDisks])
   .select(equals('namespace', namespace), equals('pod', pod), 'container!=""');
 
-export const ofNode = (page, node) => new Collected(page, 'the source proc', [transfer('node_disk_read_bytes_total', 'node_disk_written_bytes_total'), busy])
+export const ofNode = (page, node) => new Collected(page, 'the source proc', [transfer('node_disk_read_bytes_total', 'node_disk_written_bytes_total'), busy, latency])
   .select(equals('node', node));
+
+export const ofInterfaces = (page, node) => new Collected(page, 'the source host', [drops]).select(equals('node', node), 'device!="lo"');
 
 // ofPods returns charts that are empty until selectPods is called.
 export const ofPods = page => new Collected(page, cadvisor, [throttling('pod, container', ({ pod, container }) => `${pod} ${container}`), containerDisks]);

@@ -15,6 +15,7 @@ const views = [
   { name: node ? 'Node' : 'Cluster', kinds: [], served: true },
   { name: 'Alerts', kinds: ['alerts'], served: !node },
   { name: 'Workloads', kinds: ['health', 'workloads', 'workload'], served: states },
+  { name: 'Capacity', kinds: ['capacity'], served: states, time: adviceRange },
   { name: 'Events', kinds: ['events'], served: states },
   { name: 'Targets', kinds: ['targets'], served: scrapes },
   { name: 'Query', kinds: ['query'], served: !node },

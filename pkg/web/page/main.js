@@ -12,6 +12,7 @@ import { failedPart, showCoverage, showOffline, showText, showVerdict } from './
 import { askForToken } from './token.js';
 import { duration } from './units.js';
 import { AlertsView } from './views/alerts.js';
+import { CapacityView } from './views/capacity.js';
 import { DebugView } from './views/debug.js';
 import { EventsView } from './views/events.js';
 import { FleetView } from './views/fleet.js';
@@ -99,6 +100,7 @@ function makeView() {
   if (kind === 'workload' && names.length === 3) return new WorkloadView(page, ...names);
   if (kind === 'health' && names.length <= 1) return new HealthView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
+  if (kind === 'capacity' && !names.length) return new CapacityView(page);
   if (kind === 'alerts' && names.length <= 1 && !node) return new AlertsView(page, ...names);
   if (kind === 'targets' && !names.length && !node) return new TargetsView(page);
   if (kind === 'query' && !node) return new QueryView(page);

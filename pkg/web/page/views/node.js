@@ -1,9 +1,9 @@
-// One node: its problems, its usage by pod, its volumes, its events and, if it is gone, how it ended.
+// One node: its problems, its usage by pod, its requests, its volumes, its events and, if it is gone, how it ended.
 import { AlertHistory } from '../alerthistory.js';
 import { debug, node as own, ownFailure } from '../api.js';
 import { Breakdown, points } from '../breakdown.js';
 import { Chart } from '../chart.js';
-import { ofNode } from '../collected.js';
+import { ofInterfaces, ofNode } from '../collected.js';
 import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, newest, pressures } from '../history.js';
@@ -14,6 +14,7 @@ import { Timeline } from '../timeline.js';
 import { bytesPerSecond, moment, percent } from '../units.js';
 import { Volumes } from '../volumes.js';
 import { problemList } from './debug.js';
+import { NodeRequests } from './noderequests.js';
 
 // optional turns the failure of a query that only adds detail into {}.
 const optional = query => query.catch(error => ownFailure(error) && {});
@@ -27,6 +28,8 @@ export class NodeView {
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.disks = ofNode(page, name);
+    this.drops = ofInterfaces(page, name);
+    this.requests = new NodeRequests(page, name);
     this.problems = new Problems(page, { node: name });
     this.alerts = new AlertHistory(page, { node: name }, { about: 'the node itself' });
     this.volumes = new Volumes(page, { node: name });
@@ -35,15 +38,16 @@ export class NodeView {
     this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
     this.fate = h('p', { class: 'fate', hidden: true });
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.agentProblems, this.problems.element, this.alerts.element,
-      this.breakdown.charts, this.breakdown.table, this.volumes.element, this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element);
+      this.breakdown.charts, this.breakdown.table, this.requests.element, this.volumes.element, this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element, this.drops.element);
   }
 
   async update(report) {
     const { breakdown, timeline } = this;
     await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report), this.disks.update(),
-      this.problems.update(report), this.alerts.update(), this.volumes.update(report)]);
+      this.problems.update(report), this.alerts.update(), this.volumes.update(report), this.requests.update(report), this.drops.update()]);
     breakdown.mark(timeline.marks);
     this.disks.mark(timeline.marks);
+    this.drops.mark(timeline.marks);
     this.showRates();
   }
 

@@ -1,0 +1,40 @@
+package web
+
+import "strings"
+
+// testCapacity finds out whether the requests fit the cluster and each pool, and what each team has requested.
+func testCapacity(b *tab, s *story) {
+	u := visit(b, s.page)
+	u.follow("#views a", "Capacity")
+	b.shows("#fit", "Pods lack a node", "No node has room for 1 pending pod", "Largest pod that fits")
+	b.shows("#capacity-nodes", "allocatable", "requested", "used by pods", "It ignores taints, affinities")
+	b.shows("#capacity-hours tbody", "shop", "kube-system")
+
+	choose := func(option, label string) {
+		eval[any](b, `document.getElementById("`+option+`").focus()`)
+		u.navigate(func() { b.write(label[:1]) })
+		await(b, `location.hash.includes("`+option+`=`+label+`")`, true)
+		await(b, `document.activeElement.id`, option)
+	}
+	choose("nodeLabel", "pool")
+	choose("namespaceLabel", "team")
+	b.shows("#capacity-nodes tbody", "(all)", "data", "general")
+	b.shows("#capacity-hours", "platform", "storefront", "the last value of \"team\"")
+	u.click("#capacity-nodes tbody button", "data")
+	b.shows("#fit", "pool data", "After the loss of the largest node, node-2")
+	await(b, `location.hash.includes("group=data")`, true)
+	b.pictures("story-capacity")
+
+	visit(b, s.page+"/#/node/node-2")
+	b.shows("#requests", "of 3.92 cores", "of 15.0 GiB")
+	b.shows("main", "mean latency of a request", "vda write", "No data on dropped packets")
+
+	b.open(s.tenants + "/#/capacity")
+	await(b, heading, "Sign in")
+	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
+	b.shows("main", "needs the right to see nodes", "the pods of 1 namespace")
+	if shown := eval[string](b, text("main")); strings.Contains(shown, "kube-system") || strings.Contains(shown, "node-") {
+		b.t.Errorf("a tenant of shop sees:\n%s", shown)
+	}
+	eval[any](b, `sessionStorage.clear()`)
+}

@@ -115,5 +115,5 @@ func teamOf(namespace string) string {
 	case "shop":
 		return "storefront"
 	}
-	return "analytics"
+	return "insights"
 }

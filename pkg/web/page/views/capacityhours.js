@@ -66,7 +66,7 @@ export class CapacityHours {
     /** @param {Item} item */
     const name = item =>
       label
-        ? [item.name, h('small', {}, count(item.namespaces, 'namespace'))]
+        ? [item.name, h('small', { class: 'below' }, count(item.namespaces, 'namespace'))]
         : h('a', { href: this.page.link('ns', item.name) }, item.name);
     const topCores = items.reduce((top, item) => Math.max(top, item.requestedCoreHours, item.usedCoreHours), 0);
     const topGib = items.reduce((top, item) => Math.max(top, item.requestedGibHours, item.usedGibHours), 0);

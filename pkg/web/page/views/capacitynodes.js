@@ -73,6 +73,16 @@ function amountColumns(metric) {
   ];
 }
 
+/**
+ * One pending pod can decide the verdicts of all groups, so the cell also has the result of a node's loss.
+ * @param {Group} group
+ */
+function verdictCell({ fit }) {
+  if (!fit) return '';
+  const loss = fit.loss?.unplaced === 0 ? "the others fit after a node's loss" : 'and no node to spare';
+  return [verdictText(fit), fit.verdict === 'pending' && h('small', { class: 'below' }, loss)];
+}
+
 /** @param {Group} group */
 function largestCell({ fit }) {
   if (!fit?.mostCpu || !fit.mostMemory) return fit?.verdict === 'unknown' ? '–' : 'no room';
@@ -118,7 +128,7 @@ export class CapacityNodes {
     const rank = ({ fit }) => Object.keys(verdicts).indexOf(fit?.verdict ?? '');
     return [
       { key: 'name', title: 'Group', value: g => g.name, cell: name },
-      { key: 'verdict', title: 'Verdict', value: rank, cell: g => g.fit && verdictText(g.fit) },
+      { key: 'verdict', title: 'Verdict', value: rank, cell: verdictCell },
       { key: 'nodes', title: 'Nodes', number: true, class: 'minor', value: g => g.nodes, cell: g => g.nodes },
       ...amountColumns('cpu'),
       ...amountColumns('memory'),
@@ -152,9 +162,11 @@ export class CapacityNodes {
     const subject = group.name ? `${nodes.label} ${group.name}` : 'all nodes';
     const { fit } = group;
     const when = h('small', {}, `${subject}, at ${moment(to)}`);
+    const listsPending = fit?.verdict === 'pending' && !this.page.state.time.end;
+    const text = h('p', {}, fit?.text, ' ', listsPending && h('a', { href: '#/' }, 'Show the problems'));
     replace(
       this.summary,
-      fit && h('div', { class: 'fate', 'data-verdict': fit.verdict }, verdictText(fit), when, h('p', {}, fit.text)),
+      fit && h('div', { class: 'fate', 'data-verdict': fit.verdict }, verdictText(fit), when, text),
       fit && facts(this.page, group, fit),
     );
     this.charts.show(nodes, group, coverage, `of ${subject}`);

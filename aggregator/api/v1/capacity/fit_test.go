@@ -148,3 +148,19 @@ func TestGroupsAreJudgedApart(t *testing.T) {
 		t.Errorf("the offered labels are %q", got)
 	}
 }
+
+// BenchmarkFit judges 5000 nodes of 30 pods. The first half of the rooms have no memory left, so each pod passes them.
+func BenchmarkFit(b *testing.B) {
+	s := new(snapshot)
+	for i := range 5000 {
+		allocatable := amounts{100, 100}
+		if i%2 == 0 {
+			allocatable = amounts{1000, 30}
+		}
+		s.add(fmt.Sprint("node-", i), host(allocatable, slices.Repeat([]amounts{{1, 1}}, 30)...))
+	}
+	s.finish(new(coverage.Coverage))
+	for b.Loop() {
+		s.fit(s.nodes, true)
+	}
+}

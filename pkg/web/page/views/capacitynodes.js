@@ -79,7 +79,7 @@ function amountColumns(metric) {
  */
 function verdictCell({ fit }) {
   if (!fit) return '';
-  const loss = fit.loss?.unplaced === 0 ? "the others fit after a node's loss" : 'and no node to spare';
+  const loss = fit.loss?.unplaced === 0 ? "a lost node's pods would fit" : 'and no node to spare';
   return [verdictText(fit), fit.verdict === 'pending' && h('small', { class: 'below' }, loss)];
 }
 

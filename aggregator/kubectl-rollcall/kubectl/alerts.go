@@ -144,11 +144,15 @@ func nameSome(names []string) string {
 }
 
 func (r *alertReport) records() [][]string {
-	rows := [][]string{{"state", "severity", "alert", "namespace", "kind", "name", "since", "value", "labels", "detail", "held", "silenced"}}
+	rows := [][]string{{"state", "severity", "alert", "namespace", "kind", "name", "since", "value", "labels", "detail", "held", "silenced", "firedAt"}}
 	for _, a := range r.Alerts {
+		firedAt := ""
+		if !a.FiredAt.IsZero() {
+			firedAt = unix(a.FiredAt.Unix())
+		}
 		rows = append(rows, []string{
 			string(a.State), a.Labels.Get("severity"), a.Labels.Get(labels.AlertName), a.Object.Namespace, string(a.Object.Kind), a.Object.Name,
-			unix(a.Start().Unix()), a.Value, a.Labels.String(), alerts.Text(a.Annotations), a.Held, strconv.FormatBool(a.Silence != nil),
+			unix(a.ActiveAt.Unix()), a.Value, a.Labels.String(), alerts.Text(a.Annotations), a.Held, strconv.FormatBool(a.Silence != nil), firedAt,
 		})
 	}
 	return rows

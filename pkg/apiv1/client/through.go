@@ -51,7 +51,7 @@ func (t through) send(r *http.Request, below, query string) (*http.Response, err
 }
 
 // route matches the routes about nodes and pods. Its groups are the route and the first name.
-var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|health|volume|growth|top|retention|alerts|rules|silences|targets)(?:/([^/]+).*)?$`)
+var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|health|capacity|volume|growth|top|retention|alerts|rules|silences|targets)(?:/([^/]+).*)?$`)
 
 // listOf returns the list of metrics.k8s.io that covers a query, or "" if there is none.
 func listOf(u *url.URL) string {

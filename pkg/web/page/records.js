@@ -134,12 +134,13 @@ const alertIdentity = {
 /** @type {Columns<import('./views/alerts.js').Alert>} */
 export const alertColumns = {
   ...alertIdentity,
-  since: a => unix(a.firedAt ?? a.activeAt),
+  since: a => unix(a.activeAt),
   value: a => a.value,
   labels: a => labelText(a.labels),
   detail: ({ annotations }) => annotations.description ?? annotations.message ?? annotations.summary,
   held: a => a.held,
   silenced: a => Boolean(a.silence),
+  firedAt: a => a.firedAt && unix(a.firedAt),
 };
 
 /** @type {Columns<import('./alerthistory.js').ListedPeriod & {labels: Labels, object?: ObjectRef}>} */

@@ -43,6 +43,6 @@ export class CapacityView {
     report('capacity', response.coverage);
     replace(this.refusal, response.nodesError && h('p', { class: 'fate' }, response.nodesError));
     this.nodes.show(response);
-    this.hours.show(response.hours);
+    this.hours.show(response);
   }
 }

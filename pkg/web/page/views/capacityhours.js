@@ -1,5 +1,6 @@
 // @ts-check
 // The core-hours and GiB-hours that namespaces, or their groups by a label, have requested and used.
+import { fileName } from '../csv.js';
 import { h } from '../dom.js';
 import { bar, Table } from '../table.js';
 import { count } from '../units.js';
@@ -83,8 +84,8 @@ export class CapacityHours {
     ];
   }
 
-  /** @param {Hours} hours */
-  show(hours) {
+  /** @param {Schemas['Capacities']} response */
+  show({ hours, coverage }) {
     this.element.hidden = false;
     this.sum.textContent = hours.items.length ? sumText(hours.sum) : 'No pods are known in this time range.';
     this.label.offer(hours.labels);
@@ -92,6 +93,7 @@ export class CapacityHours {
       title: hours.label ? 'Groups of namespaces' : 'Namespaces',
       columns: this.columns(hours),
       note: hours.notes.join(' '),
+      csv: { ...csv, name: fileName(csv.name, coverage) },
     });
   }
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // The nodes in the view Capacity: the verdict and the charts of one group, and the table of all groups.
+
 import { full } from '../api.js';
+import { fileName } from '../csv.js';
 import { h, replace } from '../dom.js';
 import { metrics } from '../ranking.js';
 import { keepOption } from '../state.js';
@@ -171,7 +173,7 @@ export class CapacityNodes {
     );
     this.charts.show(nodes, group, coverage, `of ${subject}`);
     this.label.offer(nodes.labels);
-    this.table.show([nodes.all, ...nodes.groups]);
+    this.table.show([nodes.all, ...nodes.groups], { csv: { ...csv, name: fileName(csv.name, coverage) } });
     replace(
       this.notes,
       nodes.notes.map(note => h('p', {}, note)),

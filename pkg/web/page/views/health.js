@@ -1,6 +1,7 @@
 // @ts-check
 // The current state of all workloads, or of those of a namespace, worst first.
 import { now } from '../api.js';
+import { fileName } from '../csv.js';
 import { h, replace } from '../dom.js';
 import { notChecked } from '../problems.js';
 import { Table } from '../table.js';
@@ -38,7 +39,6 @@ export class HealthView {
     some: 50,
     text: ({ namespace, name }) => `${namespace}/${name}`,
     filtered: () => this.refilter(),
-    csv: healthCSV,
   });
 
   /**
@@ -104,7 +104,9 @@ export class HealthView {
       'Requests, errors and latency cover the last 5 minutes. Restarts are those of the current pods.',
       rolloutsSince ? `Rollouts are known since ${moment(rolloutsSince)}.` : 'Rollouts are unknown.',
     ];
+    const name = fileName(healthCSV.name, { listed: health.length, total, complete: found.coverage.complete });
     this.table.show(health, {
+      csv: { ...healthCSV, name },
       title: `${count(all.total, 'workload')}, worst first`,
       columns: healthColumns(this.page, health, { isOfNamespace: Boolean(this.namespace), isReading: isFirst }),
       note: health.length > 0 && note.filter(Boolean).join(' '),

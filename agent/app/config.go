@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/collect/node"
 	"github.com/rollcall-metrics/rollcall/agent/holder"
-	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
@@ -24,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 

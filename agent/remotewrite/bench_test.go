@@ -13,6 +13,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // discard takes everything.
@@ -21,7 +23,7 @@ type discard struct{ bytes int }
 func (d *discard) RoundTrip(r *http.Request) (*http.Response, error) {
 	n, _ := io.Copy(io.Discard, r.Body)
 	d.bytes += int(n)
-	resp := response(204, "")
+	resp := remotewritetest.Response(204, "")
 	resp.Header.Set("X-Prometheus-Remote-Write-Samples-Written", "1000000000")
 	return resp, nil
 }
@@ -31,6 +33,7 @@ type benched struct {
 	testing.TB
 	ring   *ring.Ring
 	sender *Sender
+	feed   *seriesBuilder
 	to     discard
 	scrape func(slot int64) *model.Scrape
 	slot   int64
@@ -41,9 +44,15 @@ func newBenched(b testing.TB, pods int) *benched {
 	n.scrape = func(slot int64) *model.Scrape { return fullScrape(pods, slot) }
 	n.ring = ring.Open(ring.Config{Dir: b.TempDir(), Resolution: slotSeconds * time.Second, Retention: time.Hour, DiskTimeout: time.Minute}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.Cleanup(func() { _ = n.ring.Close() })
-	n.sender = New(testConfig, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: b.TempDir()}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	n.sender.store.transport = &n.to
+	n.connect(testConfig, &n.to)
 	return n
+}
+
+// connect replaces the sender.
+func (n *benched) connect(cfg remotewrite.Config, to http.RoundTripper) {
+	agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: n.TempDir()}
+	agent.adjust = func(o *remotewrite.Options) { o.Transport, n.feed = to, o.Feed.(*seriesBuilder) }
+	n.sender = New(cfg, agent, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 
 func (n *benched) sample(slots int) {
@@ -58,11 +67,8 @@ func (n *benched) sample(slots int) {
 // send sends all that there is, and returns the CPU time for it.
 func (n *benched) send() time.Duration {
 	began := cpu(n)
-	for sent := int64(1); sent > 0; {
-		var err error
-		if sent, err = n.sender.step(n.Context()); err != nil {
-			n.Fatal(err)
-		}
+	if err := n.sender.summary.CatchUp(n.Context()); err != nil {
+		n.Fatal(err)
 	}
 	return cpu(n) - began
 }
@@ -74,7 +80,7 @@ func BenchmarkSlot(b *testing.B) {
 			n := newBenched(b, pods)
 			n.sample(60) // a block
 			n.send()
-			samples, bytes := n.sender.status.Written, n.to.bytes
+			samples, bytes := n.sender.progress().Written, n.to.bytes
 			var used time.Duration
 			b.ReportAllocs()
 			for b.Loop() {
@@ -84,7 +90,7 @@ func BenchmarkSlot(b *testing.B) {
 				used += n.send()
 			}
 			b.ReportMetric(used.Seconds()*1000/float64(b.N)/slotSeconds, "millicores")
-			b.ReportMetric(float64(n.sender.status.Written-samples)/float64(b.N), "samples/op")
+			b.ReportMetric(float64(n.sender.progress().Written-samples)/float64(b.N), "samples/op")
 			b.ReportMetric(float64(n.to.bytes-bytes)/float64(b.N), "sent-B/op")
 		})
 	}

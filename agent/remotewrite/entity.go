@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 const (
@@ -25,11 +26,11 @@ type family struct {
 	style      exposition.Style
 }
 
-func (f *family) metadata() metadata {
+func (f *family) metadata() remotewrite.Metadata {
 	if f.counter {
-		return metadata{typeCounter, f.help}
+		return remotewrite.Metadata{Type: remotewrite.Counter, Help: f.help}
 	}
-	return metadata{typeGauge, f.help}
+	return remotewrite.Metadata{Type: remotewrite.Gauge, Help: f.help}
 }
 
 // An encoder adds one kind of entities to requests, with the names and labels of the exposition.
@@ -72,7 +73,7 @@ func familiesOf(kind model.Kinds) []family {
 }
 
 // addSeries adds the series of an entity, from a slot on. Its columns must be all metrics.
-func (e *encoder) addSeries(r *request, pod model.PodRef, s *columnar.Series, ticks []tick, from int64) {
+func (e *encoder) addSeries(r *remotewrite.Request, pod model.PodRef, s *columnar.Series, ticks []tick, from int64) {
 	s.Finish()
 	e.observations = appendObservations(e.observations[:0], e.kind, s.Points(), ticks)
 	var name *exposition.Label
@@ -85,8 +86,7 @@ func (e *encoder) addSeries(r *request, pod model.PodRef, s *columnar.Series, ti
 		e.samples, n = f.appendSamples(e.samples[:0], s, e.observations, from)
 		if n > 0 {
 			name.Value = f.name
-			r.add(f.metadata(), e.labels, e.samples)
-			r.samples += n
+			r.Add(f.metadata(), e.labels, e.samples, n)
 		}
 	}
 }
@@ -94,19 +94,6 @@ func (e *encoder) addSeries(r *request, pod model.PodRef, s *columnar.Series, ti
 // setLabels sets the sorted labels of an entity, and returns the one for the family's name.
 func (e *encoder) setLabels(pod model.PodRef, container string, style exposition.Style) (name *exposition.Label) {
 	e.labels = e.target.AppendLabels(e.labels[:0], e.kind, pod, container, style)
-	e.labels = withExternal(append(e.labels, exposition.Label{Name: nameLabel}), e.external)
+	e.labels = remotewrite.WithExternal(append(e.labels, exposition.Label{Name: nameLabel}), e.external)
 	return &e.labels[slices.Index(e.labels, exposition.Label{Name: nameLabel})]
-}
-
-// withExternal adds the external labels to those of a series, and sorts them. The protocol forbids
-// empty values and repeated names. As in Prometheus, an empty value means no label, and a series' own
-// label takes precedence over an external one.
-func withExternal(labels []exposition.Label, external map[string]string) []exposition.Label {
-	for name, value := range external {
-		if value != "" && !slices.ContainsFunc(labels, func(l exposition.Label) bool { return l.Name == name }) {
-			labels = append(labels, exposition.Label{Name: name, Value: value})
-		}
-	}
-	slices.SortFunc(labels, exposition.Label.Compare)
-	return labels
 }

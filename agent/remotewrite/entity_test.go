@@ -11,6 +11,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // The store accepts every sample of a large node with external labels. There are enough
@@ -18,16 +20,18 @@ import (
 func TestLargeNode(t *testing.T) {
 	const pods, slots = 200, 6
 	labels := map[string]string{"Zone": "a", "cluster": "test", "origin": "b", "team": "c"}
-	n, store := newBenched(t, pods), newReceiver()
+	n, store := newBenched(t, pods), remotewritetest.NewStore()
 	n.slot, n.scrape = 1_800_000_000, func(slot int64) *model.Scrape { return restless(fullScrape(pods, slot), slot) }
-	n.sender.feed, n.sender.store.transport = newSeriesBuilder(n.ring, n.sender.agent, labels), store
+	cfg := testConfig
+	cfg.Labels.Values = labels
+	n.connect(cfg, store)
 	for range slots {
 		n.sample(1)
 		n.send()
 	}
-	got := store.got
-	if s := n.sender.status; s.Refused > 0 || s.Written != got.count() {
-		t.Errorf("the store has %d samples: %+v", got.count(), s)
+	got := store.Got
+	if s := n.sender.progress(); s.Refused > 0 || s.Written != got.Count() {
+		t.Errorf("the store has %d samples: %+v", got.Count(), s)
 	}
 	const last = `Zone="a",__name__="container_memory_working_set_bytes",cluster="test",container="proxy",namespace="team-19",node="node-1",origin="b",pod="service-199-6b8f9c7d5-x2k4q",team="c"`
 	if len(got[last]) != slots {
@@ -54,7 +58,7 @@ func restless(s *model.Scrape, slot int64) *model.Scrape {
 func TestOwnLabelsAreReserved(t *testing.T) {
 	for kind := range newEncoders(exposition.Target{}, nil) {
 		for _, l := range (exposition.Target{Node: "node-1"}).AppendLabels(nil, kind, model.PodRef{}, "app", exposition.Cadvisor) {
-			cfg := Config{URL: testConfig.URL, Labels: Pairs{Values: map[string]string{l.Name: "x"}}}
+			cfg := remotewrite.Config{URL: testConfig.URL, Labels: remotewrite.Pairs{Values: map[string]string{l.Name: "x"}}}
 			if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), l.Name) {
 				t.Errorf("%s: %v", l.Name, err)
 			}
@@ -65,16 +69,16 @@ func TestOwnLabelsAreReserved(t *testing.T) {
 // The protocol forbids empty label values and repeated label names.
 func TestExternalLabels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, 0), newReceiver()
-		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) {
+		n, store := newNode(t, 0), remotewritetest.NewStore()
+		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *setup) {
 			s.agent.KubePrometheus = true
-			s.feed = newSeriesBuilder(n.ring, s.agent, map[string]string{"cluster": "test", "job": "other", "zone": ""})
+			s.cfg.Labels.Values = map[string]string{"cluster": "test", "job": "other", "zone": ""}
 		})
 		defer stop()
 		n.live(time.Minute)
 		const want = `__name__="node_memory_working_set_bytes",cluster="test",instance="node-1",job="kubelet",metrics_path="/metrics/resource",node="node-1"`
-		if store.got[want] == nil {
-			t.Errorf("no series %s among %q", want, slices.Sorted(maps.Keys(store.got)))
+		if store.Got[want] == nil {
+			t.Errorf("no series %s among %q", want, slices.Sorted(maps.Keys(store.Got)))
 		}
 	})
 }

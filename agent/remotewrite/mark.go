@@ -2,19 +2,16 @@ package remotewrite
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // markName is the file of the summary's mark, in the ring's directory.
@@ -31,38 +28,7 @@ const markSize = 1024
 // markTimeout limits an access to the mark's file, in case the disk hangs.
 const markTimeout = 2 * time.Second
 
-// A mark is the position up to which the store has received samples.
-type mark struct {
-	// Store identifies the store; see Config.id.
-	Store string `json:"store"`
-	// Sent is the newest slot that the store has received completely, in Unix seconds, or 0 if
-	// there is none.
-	Sent int64 `json:"sent"`
-	// To, if it is after Sent, is the last slot of the batch in progress. Of that batch, the store
-	// has received the node and all pods up to After, or nothing if After is nil.
-	To    int64         `json:"to,omitempty"`
-	After *model.PodRef `json:"after,omitempty"`
-}
-
-func (m mark) encode() []byte {
-	b, _ := json.Marshal(m) // strings and integers cannot fail
-	return b
-}
-
-// id identifies the store in the mark. Another URL or tenant counts as a new store, which receives
-// the initial backfill.
-func (c *Config) id(node string) string {
-	sum := sha256.New()
-	headers := http.Header{}
-	for name, value := range c.Headers.Values {
-		headers.Set(name, value)
-	}
-	// Mimir and Cortex use the first header, and Thanos the second.
-	fmt.Fprintf(sum, "%q %q %q %q", node, c.URL, headers.Get("X-Scope-OrgID"), headers.Get("THANOS-TENANT"))
-	return hex.EncodeToString(sum.Sum(nil)[:8])
-}
-
-// A markFile stores the mark. Its methods return within markTimeout.
+// A markFile is the [remotewrite.Marks] of an agent. Its methods return within markTimeout.
 type markFile struct {
 	path string
 	busy chan struct{} // a lock, held during disk I/O
@@ -72,30 +38,30 @@ func newMarkFile(dir, name string) *markFile {
 	return &markFile{filepath.Join(dir, name), make(chan struct{}, 1)}
 }
 
-// load returns the saved mark of a store, or an empty mark if there is none.
-func (f *markFile) load(store string) (mark, error) {
+// Load returns the saved mark of a store, or an empty mark if there is none.
+func (f *markFile) Load(store string) (remotewrite.Mark, error) {
 	var b []byte
 	err := f.do(func() (err error) {
 		b, err = os.ReadFile(f.path)
 		return err
 	})
-	none := mark{Store: store}
+	none := remotewrite.Mark{Store: store}
 	if errors.Is(err, fs.ErrNotExist) {
 		return none, nil
 	}
 	if err != nil {
 		return none, fmt.Errorf("read the remote write position: %w", err)
 	}
-	var m mark
+	var m remotewrite.Mark
 	if err := json.Unmarshal(b, &m); err != nil || m.Store != store {
 		return none, nil
 	}
 	return m, nil
 }
 
-// save writes the mark.
-func (f *markFile) save(m mark) error {
-	b := m.encode()
+// Save writes the mark.
+func (f *markFile) Save(m remotewrite.Mark) error {
+	b, _ := json.Marshal(m) // strings and integers cannot fail
 	b = append(b, bytes.Repeat([]byte{' '}, max(markSize-len(b), 0))...)
 	err := f.do(func() error {
 		file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
@@ -114,8 +80,8 @@ func (f *markFile) save(m mark) error {
 // A position is the marks that an agent hands to its successor. Older agents read only the
 // embedded one, which is the summary's.
 type position struct {
-	mark
-	Sources map[labelled.Source]mark `json:"sources,omitempty"`
+	remotewrite.Mark
+	Sources map[labelled.Source]remotewrite.Mark `json:"sources,omitempty"`
 }
 
 // Mark returns the sender's saved position, for the node's next agent, or "" if it is unknown. s
@@ -124,13 +90,13 @@ func (s *Sender) Mark() string {
 	if s == nil {
 		return ""
 	}
-	m, err := s.file.load(s.id)
+	m, err := s.file.Load(s.id)
 	if err != nil || m.Sent == 0 {
 		return ""
 	}
-	p := position{m, map[labelled.Source]mark{}}
+	p := position{m, map[labelled.Source]remotewrite.Mark{}}
 	for source, follower := range s.followers {
-		if m, err := follower.file.load(s.id); err == nil && m.Sent != 0 {
+		if m, err := follower.file.Load(s.id); err == nil && m.Sent != 0 {
 			p.Sources[source] = m
 		}
 	}
@@ -148,10 +114,10 @@ func (s *Sender) Resume(text string) error {
 	if err := json.Unmarshal([]byte(text), &p); err != nil {
 		return fmt.Errorf("parse the remote write position: %w", err)
 	}
-	err := s.file.save(p.mark)
+	err := s.file.Save(p.Mark)
 	for source, m := range p.Sources {
 		if follower := s.followers[source]; follower != nil && err == nil {
-			err = follower.file.save(m)
+			err = follower.file.Save(m)
 		}
 	}
 	return err

@@ -20,7 +20,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
@@ -35,14 +38,11 @@ func TestPrometheus(t *testing.T) {
 	agent := func() *Sender {
 		cfg := testConfig
 		cfg.URL = store.URL + "/api/v1/write"
-		s := New(cfg, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-		s.restore()
-		t.Cleanup(s.store.reset)
-		return s
+		return New(cfg, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	}
 	n.sampleUntil(now.Add(-40 * time.Minute))
 	s := agent()
-	sendAll(t, s)
+	sendAll(t, s.summary)
 	n.slot += 120 // the newest sample was old, so all series have ended
 	if err := store.Stop(); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestPrometheus(t *testing.T) {
 			s = agent()
 		}
 		ctx, cancel := context.WithCancel(t.Context()) // or it would wait for the store
-		if _, err := s.step(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { cancel() }})); err == nil {
+		if err := s.summary.CatchUp(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { cancel() }})); err == nil {
 			t.Fatal("no error without a store")
 		}
 	}
@@ -61,21 +61,21 @@ func TestPrometheus(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.sampleUntil(now)
-	sendAll(t, s)
+	sendAll(t, s.summary)
 
-	got := &receiver{got: askPrometheus(t, `{cluster!=""}[3h]`)}
-	got.check(t, n.want)
-	if s.status.Refused > 0 {
-		t.Errorf("%d samples were refused", s.status.Refused)
+	got := &remotewritetest.Store{Got: askPrometheus(t, `{cluster!=""}[3h]`)}
+	got.Check(t, n.want)
+	if s.progress().Refused > 0 {
+		t.Errorf("%d samples were refused", s.progress().Refused)
 	}
-	if want := newestVersion(t, store); s.version != want {
-		t.Errorf("the sender uses version %v of the protocol, want %v", s.version, want)
+	if want := newestVersion(t, store); s.progress().Protocol != want {
+		t.Errorf("the sender uses version %v of the protocol, want %v", s.progress().Protocol, want)
 	}
 }
 
 // newestVersion returns the newest version of the protocol that a Prometheus accepts. Releases that accept
 // version 2 list its message in a flag.
-func newestVersion(t *testing.T, store *promtest.Server) version {
+func newestVersion(t *testing.T, store *promtest.Server) string {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	resp, err := client.Get(store.URL + "/api/v1/status/flags")
@@ -88,9 +88,9 @@ func newestVersion(t *testing.T, store *promtest.Server) version {
 		t.Fatal(err)
 	}
 	if strings.Contains(flags.Data["web.remote-write-receiver.accepted-protobuf-messages"], "io.prometheus.write.v2.Request") {
-		return v2
+		return "2.0"
 	}
-	return v1
+	return "1.0"
 }
 
 // A Prometheus without an out-of-order window rejects old history in words that the sender
@@ -99,17 +99,15 @@ func TestPrometheusRejectsOldHistory(t *testing.T) {
 	store := promtest.Run(t, promAddress, "", "--web.enable-remote-write-receiver")
 	n := newNode(t, 6*time.Hour)
 	n.sample()
-	send := func(node, history string) status {
-		cfg := Config{URL: store.URL + "/api/v1/write", Backfill: Backfill{Initial: history}, Labels: Pairs{Values: map[string]string{"cluster": node}}}
+	send := func(node, history string) remotewrite.Progress {
+		cfg := remotewrite.Config{URL: store.URL + "/api/v1/write", Backfill: remotewrite.Backfill{Initial: history}, Labels: remotewrite.Pairs{Values: map[string]string{"cluster": node}}}
 		s := New(cfg, Agent{Node: node, Resolution: slotSeconds * time.Second, Dir: t.TempDir()}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-		defer s.store.reset()
-		s.restore()
-		sendAll(t, s)
-		return s.status
+		sendAll(t, s.summary)
+		return s.progress()
 	}
 	current := send("current", "45m")
 	late := send("late", "1d")
-	if current.Refused > 0 || late.Skipped[skipTooOld] < 3*3600 || late.Written < current.Written {
+	if current.Refused > 0 || late.Skipped["too_old"] < 3*3600 || late.Written < current.Written {
 		t.Errorf("with 45 minutes of history: %+v; with 6 hours: %+v", current, late)
 	}
 }
@@ -123,24 +121,25 @@ func TestPrometheusAcceptsSources_Slow(t *testing.T) {
 	last := now.Add(-time.Second)                                         // A reading of this second may be dated after the query.
 	for _, until := range []time.Time{now.Add(-20 * time.Minute), last} { // the agent restarts in between
 		n.collectUntil(until)
-		s := n.sender(cfg, dir, nil, nil)
+		s := n.senderWith(cfg, dir, nil, func(o *remotewrite.Options) {
+			if feed, ok := o.Feed.(*sourceFeed); ok {
+				feed.since = 0 // the readings are from before the sender's start
+				o.MaxRequest = 100
+			}
+		})
 		for _, f := range s.followers {
-			f.feed.(*sourceFeed).since = 0 // the readings are from before the sender's start
-			f.restore()
-			sendAll(t, f)
-			f.save()
-			f.store.close()
-			if f.status.Refused > 0 {
-				t.Errorf("%+v", f.status)
+			sendAll(t, f.Sender)
+			if p := f.Report("", new(obs.Problems)); p.Refused > 0 {
+				t.Errorf("%+v", p)
 			}
 		}
 	}
-	n.want = points{} // the summary was not sent
+	n.want = remotewritetest.Points{} // the summary was not sent
 	want := n.expected(labelled.Sources()...)
 	for _, series := range want { // range selectors omit stale markers
 		maps.DeleteFunc(series, func(_ int64, x float64) bool { return math.IsNaN(x) })
 	}
-	(&receiver{got: askPrometheus(t, `{cluster!=""}[3h]`)}).check(t, want)
+	(&remotewritetest.Store{Got: askPrometheus(t, `{cluster!=""}[3h]`)}).Check(t, want)
 	// Without the markers, the lookback would find two of these pods at most times.
 	for _, series := range askPrometheus(t, `count(container_cpu_cfs_throttled_periods_total{pod=~"job-.*"})[30m:10s]`) {
 		if counts := slices.Compact(slices.Sorted(maps.Values(series))); !slices.Equal(counts, []float64{1}) {
@@ -150,21 +149,15 @@ func TestPrometheusAcceptsSources_Slow(t *testing.T) {
 }
 
 // sendAll sends without waiting for turns.
-func sendAll(t *testing.T, s *Sender) {
+func sendAll(t *testing.T, s *remotewrite.Sender) {
 	t.Helper()
-	for {
-		sent, err := s.step(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if sent == 0 {
-			return
-		}
+	if err := s.CatchUp(t.Context()); err != nil {
+		t.Fatal(err)
 	}
 }
 
 // askPrometheus returns the result of a query for a range vector.
-func askPrometheus(t *testing.T, query string) points {
+func askPrometheus(t *testing.T, query string) remotewritetest.Points {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	resp, err := client.PostForm("http://"+promAddress+"/api/v1/query", url.Values{"query": {query}})
@@ -183,7 +176,7 @@ func askPrometheus(t *testing.T, query string) points {
 	if body, err := io.ReadAll(resp.Body); err != nil || json.Unmarshal(body, &answer) != nil {
 		t.Fatalf("%v: %s", err, body)
 	}
-	got := points{}
+	got := remotewritetest.Points{}
 	for _, s := range answer.Data.Result {
 		var labels []string
 		for name, value := range s.Metric {
@@ -195,7 +188,7 @@ func askPrometheus(t *testing.T, query string) points {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got.set(strings.Join(labels, ","), int64(math.Round(v[0].(float64)*1000)), x)
+			got.Set(strings.Join(labels, ","), int64(math.Round(v[0].(float64)*1000)), x)
 		}
 	}
 	return got

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 const (
@@ -89,7 +90,7 @@ func (f *family) appendSamples(b []byte, s *columnar.Series, observations []obse
 		}
 		last, live = at, ok
 		if o.slot >= from {
-			b = appendSample(b, at, x)
+			b = remotewrite.AppendSample(b, at, x)
 			samples++
 		}
 	}

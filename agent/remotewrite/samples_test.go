@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // markers returns the times of the stale markers of each series that has any, in milliseconds after a slot.
-func (p points) markers(origin int64) map[string][]int64 {
+func markers(p remotewritetest.Points, origin int64) map[string][]int64 {
 	all := map[string][]int64{}
 	for series, values := range p {
 		for _, at := range slices.Sorted(maps.Keys(values)) {
@@ -120,7 +121,7 @@ func TestStaleMarkers(t *testing.T) {
 			t.Run(name+"/"+mode, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					time.Sleep(10 * time.Minute) // a block begins with slot 20
-					n, store, dir := newNode(t, 0), newReceiver(), t.TempDir()
+					n, store, dir := newNode(t, 0), remotewritetest.NewStore(), t.TempDir()
 					origin := n.slot
 					n.scrape = func(slot int64) *model.Scrape { return e.scrape(origin, slot) }
 					run(n, func() func() {
@@ -133,11 +134,11 @@ func TestStaleMarkers(t *testing.T) {
 							want[series] = []int64{e.marker * slotSeconds * 1000}
 						}
 					}
-					if got := store.got.markers(origin); !maps.EqualFunc(got, want, slices.Equal) || (len(want) == 0) != (e.marker == 0) {
+					if got := markers(store.Got, origin); !maps.EqualFunc(got, want, slices.Equal) || (len(want) == 0) != (e.marker == 0) {
 						t.Errorf("markers %v, want %v", got, want)
 					}
-					if store.refused > 0 || len(store.got) != len(n.want) {
-						t.Errorf("%d requests were refused; %d series, want %d", store.refused, len(store.got), len(n.want))
+					if store.Refused > 0 || len(store.Got) != len(n.want) {
+						t.Errorf("%d requests were refused; %d series, want %d", store.Refused, len(store.Got), len(n.want))
 					}
 				})
 			})
@@ -151,7 +152,7 @@ func TestPodEndsWhileAgentIsDown(t *testing.T) {
 		t.Run(fmt.Sprint(down, " slots"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(10 * time.Minute) // a block begins with slot 20
-				n, store, dir := newNode(t, 0), newReceiver(), t.TempDir()
+				n, store, dir := newNode(t, 0), remotewritetest.NewStore(), t.TempDir()
 				origin := n.slot
 				_, stop := n.start(dir, store, io.Discard)
 				n.live(20 * slotSeconds * time.Second)
@@ -164,8 +165,8 @@ func TestPodEndsWhileAgentIsDown(t *testing.T) {
 				defer stop()
 				n.live(2 * time.Minute)
 				const series = `__name__="pod_memory_working_set_bytes",cluster="test",namespace="shop",node="node-1",pod="cart"`
-				if got := store.got.markers(origin)[series]; !slices.Equal(got, []int64{marker * slotSeconds * 1000}) || store.refused > 0 {
-					t.Errorf("markers at %v ms, want one in slot %d; %d requests were refused", got, marker, store.refused)
+				if got := markers(store.Got, origin)[series]; !slices.Equal(got, []int64{marker * slotSeconds * 1000}) || store.Refused > 0 {
+					t.Errorf("markers at %v ms, want one in slot %d; %d requests were refused", got, marker, store.Refused)
 				}
 			})
 		})
@@ -175,7 +176,7 @@ func TestPodEndsWhileAgentIsDown(t *testing.T) {
 // A pod is missing in one response, and the next response has a measurement from before that slot.
 func TestMeasurementBeforeMarker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, 0), newReceiver()
+		n, store := newNode(t, 0), remotewritetest.NewStore()
 		origin := n.slot
 		n.scrape = func(slot int64) *model.Scrape { return (&ending{from: 2, to: 2, change: noCart}).scrape(origin, slot) }
 		_, stop := n.start(t.TempDir(), store, io.Discard)
@@ -186,7 +187,7 @@ func TestMeasurementBeforeMarker(t *testing.T) {
 			"pod_cpu_usage_seconds_total":  {-3_000, 30_000, 57_000},
 		} {
 			var got []int64
-			for at := range store.got[fmt.Sprintf(`__name__=%q,cluster="test",namespace="shop",node="node-1",pod="cart"`, family)] {
+			for at := range store.Got[fmt.Sprintf(`__name__=%q,cluster="test",namespace="shop",node="node-1",pod="cart"`, family)] {
 				got = append(got, at-origin*1000)
 			}
 			if slices.Sort(got); !slices.Equal(got, want) {

@@ -11,13 +11,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // scrapedShards is the number of groups of scraped series. At the default limit of a node, each has about one request.
 const scrapedShards = 64
 
-// A scrapedFeed is the [feed] of scraped series. They may have thousands of names, or all the same one, so its groups
+// A scrapedFeed is the [remotewrite.Feed] of scraped series. They may have thousands of names, or all the same one, so its groups
 // are shards by a hash of the labels. Each has its number in PodRef.Name.
 type scrapedFeed struct {
 	*sourceFeed
@@ -43,8 +44,8 @@ func newScrapedFeed(a Agent, external map[string]string) *scrapedFeed {
 	return f
 }
 
-// first differs from that of other sources, because time that is incomplete still has samples.
-func (f *scrapedFeed) first(ctx context.Context, from, to int64) (int64, error) {
+// First differs from that of other sources, because time that is incomplete still has samples.
+func (f *scrapedFeed) First(ctx context.Context, from, to int64) (int64, error) {
 	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + f.lag()})
 	if len(c.Enabled) == 0 {
 		return to + 1, err
@@ -52,7 +53,7 @@ func (f *scrapedFeed) first(ctx context.Context, from, to int64) (int64, error) 
 	return max(from, c.Enabled.Bounds().From-f.lag()), err
 }
 
-func (f *scrapedFeed) add(ctx context.Context, r *request, group model.PodRef, from, to int64) error {
+func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group model.PodRef, from, to int64) error {
 	var err error
 	if wanted := (period.Period{From: from, To: to + 1}); f.shards == nil || f.loaded != wanted || f.partial {
 		f.shards, err = f.load(ctx, wanted)
@@ -62,9 +63,8 @@ func (f *scrapedFeed) add(ctx context.Context, r *request, group model.PodRef, f
 	for _, s := range f.shards[shard] {
 		f.labels = f.labels[:0]
 		s.labels.Range(func(l labels.Label) { f.labels = append(f.labels, exposition.Label{Name: l.Name, Value: l.Value}) })
-		f.labels = withExternal(f.labels, f.external)
-		r.add(metadata{}, f.labels, s.samples) // The store has no types or help texts.
-		r.samples += s.count
+		f.labels = remotewrite.WithExternal(f.labels, f.external)
+		r.Add(remotewrite.Metadata{}, f.labels, s.samples, s.count) // The store has no types or help texts.
 	}
 	if shard == scrapedShards-1 {
 		f.shards = nil
@@ -84,7 +84,7 @@ func (f *scrapedFeed) load(ctx context.Context, p period.Period) ([][]scrapedSer
 		}
 		one := scrapedSeries{labels: s.Labels, count: len(s.Points)}
 		for _, point := range s.Points {
-			one.samples = appendSample(one.samples, point.T, point.V)
+			one.samples = remotewrite.AppendSample(one.samples, point.T, point.V)
 		}
 		shard := labels.StableHash(s.Labels) % scrapedShards
 		shards[shard] = append(shards[shard], one)

@@ -1,239 +1,132 @@
 package remotewrite
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
-	"sync/atomic"
+	"slices"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
-const (
-	// maxBatchSeconds limits the history in one batch, in seconds. It is long enough that labels are the
-	// smaller part of a request, and short enough to bound memory.
-	maxBatchSeconds = 300
-	// singleSlots is the number of slots sent one by one after a start. A power loss may have left an
-	// old mark, so the store may have some slots already. It would reject new slots that share a
-	// request with those.
-	singleSlots = 8
-	// overlap is the number of slots that are sent again after another agent that sent them has
-	// gone.
-	overlap = 4
-	// maxReadFailures is the number of failed reads, one per slot, after which unreadable history is
-	// skipped.
-	maxReadFailures = 20
-	// closeWait limits the shutdown of a Sender. It exceeds shutdownGrace.
-	closeWait = 5 * time.Second
-)
+// An Agent describes the agent whose samples are sent.
+type Agent struct {
+	Node       string
+	Resolution time.Duration
+	// Retention is how long the history keeps samples; 0 if that is unknown.
+	Retention time.Duration
+	// Dir is the directory of the mark's file.
+	Dir string
+	// Version is the agent's version, for the User-Agent header.
+	Version string
+	// KubePrometheus adds the labels that the rules of kube-prometheus select.
+	KubePrometheus bool
+	// Sources are the sources that the agent collects, and Series reads their series.
+	Sources []labelled.Source
+	Series  labelled.Reader
+	// Relieved reports whether another agent of this node has taken over sending. Nil means never.
+	Relieved func() bool
+	// Agents returns the number of agents that share the backfill rate, or 0 while that is
+	// unknown. If it is nil, this agent is the only one.
+	Agents func() int
 
-// errRead is wrapped by errors of the history.
-var errRead = errors.New("read the history")
+	// adjust lets a test change the options of the summary's sender and of each follower.
+	adjust func(*remotewrite.Options)
+}
 
-// A Sender sends the samples of one node. Run must be called only once. Page may be called at any
-// time.
-//
-// The Sender that [New] returns sends the kubelet's summary. It has a follower for each source of
-// labelled series: a Sender with its own feed and mark.
+// A Sender sends the samples of one node. Run must be called only once. Page may be called at any time.
 type Sender struct {
+	cfg     *remotewrite.Config
 	agent   Agent
-	id      string   // of the store
-	invalid error    // of the settings; if it is not nil, nothing is sent
-	unknown []string // see Config
-	limits  limits
-	logger  *slog.Logger
-	log     *obs.TransitionLog
-	markLog *obs.TransitionLog
-	metrics *metrics
+	id      string // of the store
+	invalid error  // of the settings; if it is not nil, nothing is sent
+	log     *slog.Logger
 
-	followers map[labelled.Source]*Sender
-	leader    *Sender     // of a follower
-	failing   atomic.Bool // the last attempt failed
-	behind    atomic.Bool // a backfill is in progress
+	summary   *remotewrite.Sender
+	file      *markFile // of summary
+	followers map[labelled.Source]*follower
+}
 
-	feed         feed
-	pacer        pacer
-	size         sizeLimit
-	store        *store
-	file         *markFile
-	version      version
-	request      request
-	mark         mark
-	started      bool   // the first slot to send is known
-	singleSlots  int    // slots still to be sent one by one
-	retried      bool   // this step had to wait for the store
-	readFailures int    // failed reads since the last complete batch
-	refused      error  // why the store rejected samples of the last batch
-	skipped      string // the reason of the last skip, until the sender has caught up
+// A follower sends the labelled series of one source.
+type follower struct {
+	*remotewrite.Sender
+	file *markFile
+}
 
-	mu     sync.Mutex
-	status status
+// New returns a Sender, which does nothing until Run. If the settings are invalid, the Sender
+// only reports that.
+func New(cfg remotewrite.Config, a Agent, h History, log *slog.Logger, reg prometheus.Registerer) *Sender {
+	s := &Sender{
+		cfg: &cfg, agent: a, id: cfg.StoreID(a.Node), invalid: cfg.Validate(), log: log,
+		file: newMarkFile(a.Dir, markName), followers: map[labelled.Source]*follower{},
+	}
+	metrics := remotewrite.NewMetrics(reg)
+	s.summary = remotewrite.NewSender(s.cfg, s.complete(remotewrite.Options{
+		Feed: newSeriesBuilder(h, a, cfg.Labels.Values), Marks: s.file, Metrics: metrics, Logger: log, Offset: a.offset(),
+	}))
+	sourceMetrics := newSourceMetrics(reg)
+	for _, source := range s.selectSources() {
+		s.addFollower(source, sourceMetrics.of(source, metrics))
+	}
+	s.logSettings()
+	return s
+}
+
+// offset returns this node's offset in the slot. The offsets spread the nodes' requests evenly
+// over the slot, although all nodes are sampled at almost the same time.
+func (a Agent) offset() time.Duration { return sampler.Moment(a.Node, a.Resolution) }
+
+// complete adds the options that all senders of the agent share.
+func (s *Sender) complete(o remotewrite.Options) remotewrite.Options {
+	o.Name = s.agent.Node
+	o.UserAgent = "rollcall-agent/" + cmp.Or(s.agent.Version, "devel")
+	o.Interval = s.agent.Resolution
+	o.Retention = s.agent.Retention
+	o.StaleAfter = time.Duration(staleAfter(s.agent.Resolution)) * time.Second
+	o.Senders = s.agent.Agents
+	o.Relieved = s.agent.Relieved
+	o.StoragePage = "/debug/ring"
+	if s.agent.adjust != nil {
+		s.agent.adjust(&o)
+	}
+	return o
+}
+
+// selectSources returns the sources that are collected and selected, and logs those that are only collected.
+func (s *Sender) selectSources() (sources []labelled.Source) {
+	selected := s.cfg.SelectedSources()
+	var unsent []labelled.Source
+	for _, source := range s.agent.Sources {
+		if slices.Contains(selected, source) {
+			sources = append(sources, source)
+		} else {
+			unsent = append(unsent, source)
+		}
+	}
+	if len(unsent) > 0 && s.invalid == nil {
+		s.log.Info("remote write omits some sources; list them in the variable to send them", "variable", "REMOTE_WRITE_SOURCES", "sources", unsent)
+	}
+	return sources
+}
+
+func (s *Sender) addFollower(source labelled.Source, metrics *remotewrite.Metrics) {
+	var feed remotewrite.Feed = newSourceFeed(source, s.agent, s.cfg.Labels.Values)
+	if source == labelled.Scrape {
+		feed = newScrapedFeed(s.agent, s.cfg.Labels.Values)
+	}
+	file := newMarkFile(s.agent.Dir, sourceMarkName(source))
+	offset := (s.agent.offset() + s.agent.Resolution/2) % s.agent.Resolution // apart from the summary's request
+	sender := s.summary.AddFollower(s.complete(remotewrite.Options{
+		Feed: feed, Marks: file, Metrics: metrics, Logger: s.log.With("source", source), Offset: offset,
+	}))
+	s.followers[source] = &follower{sender, file}
 }
 
 // Run sends samples until ctx is done. It then returns within a few seconds, even if the disk or
 // the store hangs.
-func (s *Sender) Run(ctx context.Context) {
-	if s.invalid != nil {
-		return
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		var followers sync.WaitGroup
-		defer followers.Wait()
-		for _, follower := range s.followers {
-			followers.Go(func() { follower.run(ctx) })
-		}
-		s.run(ctx)
-	}()
-	<-ctx.Done()
-	select {
-	case <-done:
-	case <-time.After(closeWait):
-	}
-}
-
-// restore loads the saved mark.
-func (s *Sender) restore() {
-	var err error
-	s.mark, err = s.file.load(s.id)
-	s.markLog.Set(err)
-}
-
-func (s *Sender) run(ctx context.Context) {
-	s.restore()
-	defer s.store.close()
-	defer s.save()
-	for wait := s.untilTurn(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
-		if s.leader != nil && s.leader.failing.Load() { // the summary has the first claim on the store
-			wait = s.untilTurn()
-			continue
-		}
-		began := time.Now()
-		s.retried = false
-		sent, err := s.step(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		s.behind.Store(sent > 0)
-		s.recordAttempt(ctx, err)
-		switch {
-		case errors.Is(err, errVersion):
-			wait = maxRetry
-		case sent == 0:
-			wait = s.untilTurn()
-		case s.retried:
-			wait = s.pacer.interval(sent)
-		default:
-			took := time.Since(began)
-			wait = max(s.pacer.interval(sent)-took, took) // if the store or the node is slow, idle half of the time
-		}
-	}
-}
-
-func (s *Sender) slotSeconds() int64 { return s.feed.slotSeconds() }
-
-// untilTurn returns the time until this node's offset in the slot. The offsets spread the nodes'
-// requests evenly over the slot, although all nodes are sampled at almost the same time.
-func (s *Sender) untilTurn() time.Duration {
-	slot := s.agent.Resolution
-	moment := sampler.Moment(s.agent.Node, slot)
-	if s.leader != nil { // apart from the summary's request
-		moment = (moment + slot/2) % slot
-	}
-	now := time.Duration(time.Now().UnixNano()) % slot
-	return (moment-now+2*slot-1)%slot + 1
-}
-
-func (s *Sender) relieved() bool { return s.agent.Relieved != nil && s.agent.Relieved() }
-
-// step sends the next slots. It returns the seconds of history that they cover, or 0 once the
-// sender has caught up.
-func (s *Sender) step(ctx context.Context) (sent int64, err error) {
-	newest, ok, err := s.feed.newest(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", errRead, err)
-	}
-	if !ok {
-		return 0, nil
-	}
-	if s.relieved() {
-		// If the other agent goes away, this one resumes with the last few slots, some of which the
-		// store may have.
-		behind := overlap * s.slotSeconds()
-		s.mark, s.started, s.singleSlots = mark{Store: s.id, Sent: max(s.mark.Sent, newest-behind)}, true, singleSlots
-		return 0, nil
-	}
-	if err := s.trim(ctx, newest); err != nil {
-		return 0, err
-	}
-	if !s.started {
-		if err := s.start(ctx, newest); err != nil {
-			return 0, err
-		}
-	}
-	if newest < s.mark.Sent { // the clock was set back
-		s.mark = mark{Store: s.id, Sent: newest - 1}
-	}
-	for s.mark.Sent < newest && ctx.Err() == nil {
-		if s.mark.To <= s.mark.Sent {
-			s.mark.To = s.batchEnd(newest)
-			s.save()
-		}
-		from, samples := s.mark.Sent, 0
-		if samples, err = s.send(ctx); errors.Is(err, errVersion) {
-			s.version = s.version.other()
-			samples, err = s.send(ctx)
-		}
-		if err != nil {
-			return 0, err
-		}
-		seconds := s.mark.Sent - from
-		s.pacer.observe(samples, seconds)
-		if samples == 0 || s.mark.Sent >= newest {
-			continue
-		}
-		if a, ok := errors.AsType[*responseError](s.refused); ok && a.tooOld() {
-			// Rejected samples count against the store's rate limit too.
-			err = s.skipUntil(ctx, s.mark.Sent+(newest-s.mark.Sent)/probeFraction, skipTooOld)
-		}
-		return seconds, err
-	}
-	s.skipped = ""
-	return 0, nil
-}
-
-// batchEnd returns the last slot of the next batch.
-func (s *Sender) batchEnd(newest int64) int64 {
-	if one := s.mark.Sent + s.slotSeconds(); s.singleSlots > 0 || one >= newest {
-		s.singleSlots = max(s.singleSlots-1, 0)
-		return min(newest, one)
-	}
-	from := s.mark.Sent + 1
-	return min(newest, s.mark.Sent+s.pacer.batch(s.slotSeconds()), from-from%maxBatchSeconds+maxBatchSeconds-1)
-}
-
-// checkRead wraps an error from reading the history. After maxReadFailures errors it returns nil, so
-// that the unreadable part is skipped.
-func (s *Sender) checkRead(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	s.readFailures++
-	if s.readFailures > maxReadFailures {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", errRead, err)
-}
-
-func (s *Sender) save() { s.markLog.Set(s.file.save(s.mark)) }
+func (s *Sender) Run(ctx context.Context) { s.summary.Run(ctx) }

@@ -2,12 +2,13 @@ package remotewrite
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,34 +16,43 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-var testConfig = Config{
-	URL: "http://store/api/v1/push", Backfill: Backfill{Initial: "1d"}, Labels: Pairs{Values: map[string]string{"cluster": "test"}},
+var testConfig = remotewrite.Config{
+	URL: "http://store/api/v1/push", Backfill: remotewrite.Backfill{Initial: "1d"}, Labels: remotewrite.Pairs{Values: map[string]string{"cluster": "test"}},
 	Sources: "proc,host,cadvisor,kubelet",
 }
 
-// sender returns a sender of the node that is not running.
-func (n *node) sender(dir string, to http.RoundTripper, log io.Writer) *Sender {
-	s := New(testConfig, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir}, n.ring, slog.New(slog.NewTextHandler(log, nil)), prometheus.NewRegistry())
-	s.store.transport = to
-	s.size.usual = 1 << 10 // so that there are several requests for a few pods
-	return s
+// setup holds the arguments of New.
+type setup struct {
+	cfg   remotewrite.Config
+	agent Agent
+	size  int // of a request
 }
 
-// start starts a sender, which may be changed before. The returned function ends it.
-func (n *node) start(dir string, to http.RoundTripper, log io.Writer, change ...func(*Sender)) (s *Sender, stop func()) {
-	s = n.sender(dir, to, log)
-	for _, f := range change {
-		f(s)
+// start starts a sender, whose setup may be changed before. The returned function ends it.
+func (n *node) start(dir string, to http.RoundTripper, log io.Writer, change ...func(*setup)) (s *Sender, stop func()) {
+	with := setup{
+		cfg: testConfig, agent: Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir},
+		size: 1 << 10, // so that there are several requests for a few pods
 	}
-	ctx, cancel := context.WithCancel(n.t.Context())
-	done := make(chan struct{})
-	go func() { defer close(done); s.Run(ctx) }()
-	return s, func() { cancel(); <-done }
+	for _, f := range change {
+		f(&with)
+	}
+	with.agent.adjust = func(o *remotewrite.Options) { o.Transport, o.MaxRequest = to, with.size }
+	s = New(with.cfg, with.agent, n.ring, slog.New(slog.NewTextHandler(log, nil)), prometheus.NewRegistry())
+	return s, runSender(n.t, s)
 }
+
+// progress returns the progress of the summary.
+func (s *Sender) progress() remotewrite.Progress { return s.data().(status).Progress }
 
 // live lets time pass in which the node is sampled.
 func (n *node) live(d time.Duration) {
@@ -57,17 +67,17 @@ func (n *node) live(d time.Duration) {
 // agent that was restarted.
 func TestNothingIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store, dir := newNode(t, 2*time.Hour), newReceiver(), t.TempDir()
+		n, store, dir := newNode(t, 2*time.Hour), remotewritetest.NewStore(), t.TempDir()
 		var log bytes.Buffer
 		n.sample()
 		_, stop := n.start(dir, store, &log)
 		n.live(5 * time.Minute)
-		store.check(t, n.want)
+		store.Check(t, n.want)
 		if log.Len() > 0 {
 			t.Errorf("it logs %s", &log)
 		}
 
-		store.setFault(func(*http.Request) (*http.Response, error) { return nil, errAway })
+		store.SetFault(func(*http.Request) (*http.Response, error) { return nil, remotewritetest.ErrDown })
 		n.live(10 * time.Minute)
 		stop()
 		n.live(20 * time.Minute)
@@ -81,14 +91,14 @@ func TestNothingIsMissing(t *testing.T) {
 		if p := s.data().(status).Problems; len(p) != 1 || !strings.Contains(p[0], "the store cannot be reached: connection refused") {
 			t.Errorf("problems %q", p)
 		}
-		before := len(store.requests)
-		store.setFault(nil)
+		before := len(store.Requests)
+		store.SetFault(nil)
 		n.live(3 * time.Minute)
-		store.check(t, n.want)
+		store.Check(t, n.want)
 		if lines := strings.Count(log.String(), "\n"); lines != 2 || !strings.Contains(log.String(), "msg=recovered") {
 			t.Errorf("it logs %s", &log)
 		}
-		if n := len(store.requests) - before; n > 40 {
+		if n := len(store.Requests) - before; n > 40 {
 			t.Errorf("%d requests for half an hour", n)
 		}
 		if p := s.data().(status); len(p.Problems) > 0 || p.Refused > 0 || !p.SentUntil.Equal(*p.Newest) {
@@ -101,31 +111,32 @@ func TestNothingIsMissing(t *testing.T) {
 // that one is there, and again when it is gone.
 func TestNextAgent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, 2*time.Hour), newReceiver()
+		n, store := newNode(t, 2*time.Hour), remotewritetest.NewStore()
 		n.sample()
 		var relieved atomic.Bool
-		old, stopOld := n.start(t.TempDir(), store, io.Discard, func(s *Sender) { s.agent.Relieved = relieved.Load })
+		old, stopOld := n.start(t.TempDir(), store, io.Discard, func(s *setup) { s.agent.Relieved = relieved.Load })
 		defer stopOld()
 		n.live(10 * time.Minute)
-		before := len(store.requests)
+		before := len(store.Requests)
 
 		relieved.Store(true)
-		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) {
-			if err := s.Resume(old.Mark()); err != nil {
-				t.Error(err)
-			}
-		})
+		agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), adjust: old.agent.adjust}
+		next := New(testConfig, agent, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		if err := next.Resume(old.Mark()); err != nil {
+			t.Error(err)
+		}
+		stop := runSender(t, next)
 		n.live(5 * time.Minute)
-		store.check(t, n.want)
-		if n := len(store.requests) - before; n == 0 || n > 100 {
+		store.Check(t, n.want)
+		if n := len(store.Requests) - before; n == 0 || n > 100 {
 			t.Errorf("%d requests for five minutes, %d for the ten before", n, before)
 		}
 		stop()
 		n.live(time.Minute)
 		relieved.Store(false)
 		n.live(5 * time.Minute)
-		store.refused = 0 // what it had already
-		store.check(t, n.want)
+		store.Refused = 0 // what it had already
+		store.Check(t, n.want)
 	})
 }
 
@@ -135,7 +146,7 @@ func TestUselessMark(t *testing.T) {
 	if none.Mark() != "" || none.Resume("{}") != nil {
 		t.Error("there is remote write where there is none")
 	}
-	s := New(testConfig, Agent{Node: "node-1", Dir: t.TempDir()}, nil, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s := New(testConfig, Agent{Node: "node-1", Resolution: time.Second, Dir: t.TempDir()}, nil, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if got := s.Mark(); got != "" {
 		t.Errorf("at first it has the mark %s", got)
 	}
@@ -150,15 +161,15 @@ func TestUselessMark(t *testing.T) {
 // none.
 func TestLostAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store, dir := newNode(t, time.Hour), newReceiver(), t.TempDir()
+		n, store, dir := newNode(t, time.Hour), remotewritetest.NewStore(), t.TempDir()
 		n.sample()
 		for i := range 30 {
 			s, stop := n.start(dir, store, io.Discard)
 			lost := 0
-			store.setFault(func(r *http.Request) (*http.Response, error) {
-				resp, err := store.take(r)
+			store.SetFault(func(r *http.Request) (*http.Response, error) {
+				resp, err := store.Take(r)
 				if lost++; lost%3 == i%3 {
-					return nil, errAway
+					return nil, remotewritetest.ErrDown
 				}
 				return resp, err
 			})
@@ -172,150 +183,12 @@ func TestLostAnswers(t *testing.T) {
 				}
 			}
 		}
-		store.setFault(nil)
+		store.SetFault(nil)
 		_, stop := n.start(dir, store, io.Discard)
 		defer stop()
 		n.live(3 * time.Minute)
-		store.refused = 0
-		store.check(t, n.want)
-	})
-}
-
-// A store that knows only 1.0 says so in one of these ways.
-func TestOldStores(t *testing.T) {
-	for name, code := range map[string]int{"as specified": 415, "as if it had taken it": 204, "as damaged": 400} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n, store := newNode(t, time.Minute), newReceiver()
-				n.sample()
-				old := 0
-				store.setFault(func(r *http.Request) (*http.Response, error) {
-					if r.Header.Get("Content-Type") != "application/x-protobuf" || r.Header.Get("X-Prometheus-Remote-Write-Version") != "0.1.0" {
-						return response(code, "what is this?"), nil
-					}
-					old++
-					return response(204, ""), nil
-				})
-				s, stop := n.start(t.TempDir(), store, io.Discard)
-				defer stop()
-				n.live(time.Minute)
-				if p := s.data().(status); p.Protocol != "1.0" || len(p.Problems) > 0 || old == 0 || len(store.requests) != old+1 {
-					t.Errorf("%d of %d requests are of 1.0, status %+v", old, len(store.requests), p)
-				}
-			})
-		})
-	}
-}
-
-// If a store rejects old samples, the sender skips most of them instead of sending them.
-func TestTooOld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, 20*time.Hour), newReceiver()
-		n.sample()
-		oldest := time.Now().Add(-time.Hour).Unix()
-		s, stop := n.start(t.TempDir(), store, io.Discard)
-		defer stop()
-		store.setFault(func(r *http.Request) (*http.Response, error) {
-			if s.mark.To >= oldest {
-				return store.take(r)
-			}
-			resp := response(400, "out of bounds")
-			resp.Header.Set("X-Prometheus-Remote-Write-Samples-Written", "0")
-			return resp, nil
-		})
-		n.live(6 * time.Minute)
-		p := s.data().(status)
-		if !p.SentUntil.Equal(*p.Newest) || len(p.Problems) > 0 || p.Refused == 0 || p.Refused > p.Written || p.Skipped[skipTooOld] < 16*3600 || s.version != v2 {
-			t.Errorf("status %+v", p)
-		}
-	})
-}
-
-// What a store refuses for good is not sent again; for anything else, the agent waits.
-func TestAnswers(t *testing.T) {
-	for _, c := range []struct {
-		status    int
-		text      string
-		requests  int // at most, in five minutes
-		sent      bool
-		says, log string
-	}{
-		{400, "out of order", 30, true, "out-of-order time window", "level=WARN msg=failing"},
-		{401, "", 15, false, "X-Scope-OrgID", "status 401"},
-		{404, "", 15, false, "/api/v1/push for Mimir", "status 404"},
-		{413, "", 400, true, "requests of 1 MB", "status 413"},
-		{429, "", 15, false, "limits the rate", "status 429"},
-		{301, "", 15, false, `target: "https://new/"`, "status 301"},
-		{415, "", 30, false, "not a remote write endpoint", "neither version"},
-		{503, strings.Repeat("x", 1<<20), 15, false, "See the store's log.", "xxx…"},
-	} {
-		t.Run(http.StatusText(c.status), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n, store := newNode(t, time.Minute), newReceiver()
-				n.sample()
-				store.setFault(func(*http.Request) (*http.Response, error) { return response(c.status, c.text), nil })
-				var log bytes.Buffer
-				s, stop := n.start(t.TempDir(), store, &log)
-				defer stop()
-				n.live(5 * time.Minute)
-				p := s.data().(status)
-				if len(p.Problems) != 1 || !strings.Contains(p.Problems[0], c.says) {
-					t.Errorf("problems %q, want %q", p.Problems, c.says)
-				}
-				if sent := p.SentUntil != nil && p.SentUntil.Equal(*p.Newest); sent != c.sent || len(store.requests) > c.requests {
-					t.Errorf("%d requests, sent %v, want %v", len(store.requests), sent, c.sent)
-				}
-				if !strings.Contains(log.String(), c.log) || strings.Count(log.String(), "\n") != 1 || log.Len() > 1000 {
-					t.Errorf("it logs %s", &log)
-				}
-			})
-		})
-	}
-}
-
-// A store is left alone for as long as it asks, within bounds, at the URL as it was given.
-func TestRetryAfter(t *testing.T) {
-	for header, want := range map[string]time.Duration{
-		"": 0, "120": 2 * time.Minute, "-5": 0, "99999999999999": maxRetryAfter,
-		"Fri, 31 Dec 1999 00:00:00 GMT": 0, "Thu, 31 Dec 2099 00:00:00 GMT": maxRetryAfter,
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			const address = "http://store/a%2Fb/push/?tenant=c"
-			s, to := newStore(&Config{URL: address}, "test"), newReceiver()
-			s.transport = to
-			to.setFault(func(*http.Request) (*http.Response, error) {
-				resp := response(http.StatusTooManyRequests, "")
-				resp.Header.Set("Retry-After", header)
-				return resp, nil
-			})
-			began := time.Now()
-			err := s.write(t.Context(), &request{}, func(error) bool { return len(to.requests) < 2 })
-			if backoff := time.Since(began) - want; err == nil || backoff < minRetry || backoff > 2*minRetry {
-				t.Errorf("Retry-After %q: again after %v: %v", header, time.Since(began), err)
-			}
-			if again := to.requests[1]; again.URL.String() != address || again.Header.Get("Retry-Attempt") != "1" {
-				t.Errorf("to %v with %v", again.URL, again.Header)
-			}
-		})
-	}
-}
-
-// An agent that is relieved stops waiting for the store.
-func TestRelievedInOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, time.Minute), newReceiver()
-		var requests atomic.Int32
-		store.setFault(func(*http.Request) (*http.Response, error) { requests.Add(1); return nil, errAway })
-		var relieved atomic.Bool
-		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) { s.agent.Relieved = relieved.Load })
-		defer stop()
-		n.live(5 * time.Minute)
-		before := requests.Swap(0)
-		relieved.Store(true)
-		n.live(10 * time.Minute)
-		if after := requests.Load(); before == 0 || after > 1 {
-			t.Errorf("%d requests before it was relieved, %d after", before, after)
-		}
+		store.Refused = 0
+		store.Check(t, n.want)
 	})
 }
 
@@ -325,10 +198,10 @@ func TestMoments(t *testing.T) {
 		const nodes, slot = 6000, 15 * time.Second
 		var perSecond [15]int
 		for i := range nodes {
-			s := &Sender{agent: Agent{Node: fmt.Sprint("node-", i), Resolution: slot}}
-			wait := s.untilTurn()
-			after := (wait - sampler.Phase(s.agent.Node, slot) + slot) % slot
-			if wait <= 0 || wait > slot || after < slot/100 || after > slot*99/100 {
+			agent := Agent{Node: fmt.Sprint("node-", i), Resolution: slot}
+			wait := agent.offset()
+			after := (wait - sampler.Phase(agent.Node, slot) + slot) % slot
+			if wait < 0 || wait >= slot || after < slot/100 || after > slot*99/100 {
 				t.Fatalf("it sends after %v, %v after it was sampled", wait, after)
 			}
 			perSecond[wait/time.Second%15]++
@@ -339,4 +212,68 @@ func TestMoments(t *testing.T) {
 			}
 		}
 	})
+}
+
+// With the defaults, a fleet of full nodes stays within Mimir's default limits and catches up.
+// The test runs one agent against its share of the limits.
+func TestBackfillRate(t *testing.T) {
+	for nodes, catchUp := range map[int]time.Duration{1: 2 * time.Minute, 5: 7 * time.Minute} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) { testBackfillRate(t, nodes, catchUp) })
+	}
+}
+
+func TestBackfillRate_Slow(t *testing.T) {
+	testenv.Slow(t, "sends 45 minutes of a full node")
+	testBackfillRate(t, 20, 31*time.Minute)
+}
+
+func testBackfillRate(t *testing.T, nodes int, catchUp time.Duration) {
+	const mimirRate, mimirBurst = 10_000, 200_000
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newNode(t, 20*time.Minute), remotewritetest.NewStore()
+		sample := func() { // without the expected values, which are slow to compute
+			for ; n.slot <= time.Now().Unix(); n.slot += slotSeconds {
+				if err := n.ring.Append(n.slot, fullScrape(110, n.slot)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		sample()
+		burst := mimirBurst / float64(nodes)
+		tokens, least, last := burst, burst, time.Now()
+		store.SetFault(func(r *http.Request) (*http.Response, error) {
+			resp, err := store.Take(r)
+			samples, _ := strconv.Atoi(resp.Header.Get("X-Prometheus-Remote-Write-Samples-Written"))
+			tokens = math.Min(burst, tokens+time.Since(last).Seconds()*mimirRate/float64(nodes)) - float64(samples)
+			least, last = min(least, tokens), time.Now()
+			return resp, err
+		})
+		s, stop := n.start(t.TempDir(), store, io.Discard, func(s *setup) {
+			s.cfg.Backfill = remotewrite.Backfill{}
+			s.size = 0
+			s.agent.Agents = func() int { return nodes }
+		})
+		for end := time.Now().Add(catchUp); time.Now().Before(end); time.Sleep(slotSeconds * time.Second) {
+			sample()
+		}
+		stop()
+		if behind := model.SlotOf(time.Now(), slotSeconds*time.Second) - s.progress().SentUntil.Unix(); least < 0 || behind > 2*slotSeconds {
+			t.Errorf("%.0f samples were left of the burst, and the store is %d s behind", least, behind)
+		}
+	})
+}
+
+// Problems of the settings are in the log and the status.
+func TestSettingsAreReported(t *testing.T) {
+	t.Setenv("REMOTE_WRITE_URI", "http://me:s3cret@store")
+	var cfg remotewrite.Config
+	cfg.AddFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
+	var log bytes.Buffer
+	s := New(cfg, Agent{Resolution: time.Second}, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
+	s.Run(t.Context()) // returns at once
+	for _, text := range []string{fmt.Sprint(s.data()), log.String()} {
+		if !strings.Contains(text, "(REMOTE_WRITE_URL) is empty") || !strings.Contains(text, "REMOTE_WRITE_URI") || strings.Contains(text, "s3cret") {
+			t.Errorf("want both variables without the secret: %s", text)
+		}
+	}
 }

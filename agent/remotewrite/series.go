@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // A History provides the node's samples. *ring.Ring implements it.
@@ -25,7 +26,7 @@ type History interface {
 // maxAge is the maximum age of a measurement at its slot, in seconds. The sampler drops older ones.
 const maxAge = 120
 
-// A seriesBuilder is the [feed] of the ring. It converts the history's samples into series.
+// A seriesBuilder is the [remotewrite.Feed] of the ring. It converts the history's samples into series.
 type seriesBuilder struct {
 	history    History
 	resolution time.Duration
@@ -33,7 +34,7 @@ type seriesBuilder struct {
 	columns    []model.Metric // all metrics in order, so a metric is its own index
 
 	decoder  chunk.Decoder
-	ticks    []tick            // of the last call of groups
+	ticks    []tick            // of the last call of Groups
 	entities []columnar.Series // of one pod
 }
 
@@ -58,9 +59,9 @@ func (m *seriesBuilder) withLookback(from int64, read func(from int64) error) er
 	return read(from)
 }
 
-// groups prepares add for the slots from from to to. It returns the node, which is the zero PodRef,
+// Groups prepares Add for the slots from from to to. It returns the node, which is the zero PodRef,
 // and the pods that may have samples or end in these slots. Each name is returned once, without a UID.
-func (m *seriesBuilder) groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
+func (m *seriesBuilder) Groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
 	var pods []model.PodRef
 	err := m.withLookback(from, func(from int64) error {
 		var podsErr, ticksErr error
@@ -75,9 +76,9 @@ func (m *seriesBuilder) groups(ctx context.Context, from, to int64) ([]model.Pod
 	return slices.Compact(all), err
 }
 
-// add adds the samples and stale markers of a pod, or of the node, in some of the slots that groups
+// Add adds the samples and stale markers of a pod, or of the node, in some of the slots that Groups
 // was last called with. If it returns an error, it has still added the samples that it could read.
-func (m *seriesBuilder) add(ctx context.Context, r *request, pod model.PodRef, from, to int64) error {
+func (m *seriesBuilder) Add(ctx context.Context, r *remotewrite.Request, pod model.PodRef, from, to int64) error {
 	err := m.withLookback(from, func(from int64) error { return m.read(ctx, pod, from, to) })
 	for i := range m.entities {
 		m.encoders[kindOf(pod, m.entities[i].Name)].addSeries(r, pod, &m.entities[i], m.ticksUntil(to), from)
@@ -99,7 +100,7 @@ func kindOf(pod model.PodRef, container string) model.Kinds {
 }
 
 // addVolumes adds the node's volumes, which are few.
-func (m *seriesBuilder) addVolumes(ctx context.Context, r *request, from, to int64) error {
+func (m *seriesBuilder) addVolumes(ctx context.Context, r *remotewrite.Request, from, to int64) error {
 	all := map[model.PodRef]*columnar.Series{}
 	err := m.withLookback(from, func(from int64) error {
 		clear(all)

@@ -26,11 +26,11 @@ func TestUnreadableHistoryDoesNotDelayNewSamples(t *testing.T) {
 	n := newBenched(t, 2)
 	n.sample(2)
 	n.send()
-	n.sender.feed.(*seriesBuilder).history = failedDisk{n.ring, n.sender.mark.Sent + 1}
-	before := n.sender.status.Written
+	n.feed.history = failedDisk{n.ring, n.sender.progress().SentUntil.Unix() + 1}
+	before := n.sender.progress().Written
 	n.sample(1)
 	n.send()
-	if n.sender.status.Written == before {
+	if n.sender.progress().Written == before {
 		t.Error("the new slot was not sent")
 	}
 }

@@ -3,7 +3,6 @@ package remotewrite
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -12,12 +11,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // maxAhead limits how far the current sampling interval of a source may end in the future, in seconds.
 const maxAhead = 600
 
-// A sourceFeed is the [feed] of one source's labelled series. Its groups are the source's metrics,
+// A sourceFeed is the [remotewrite.Feed] of one source's labelled series. Its groups are the source's metrics,
 // each with its name in PodRef.Name.
 type sourceFeed struct {
 	reader   labelled.Reader
@@ -27,7 +27,7 @@ type sourceFeed struct {
 	metrics  []model.PodRef
 
 	interval int64 // seconds
-	// since is the time from which newest looks for readings. It begins at the sender's start: after a
+	// since is the time from which Newest looks for readings. It begins at the sender's start: after a
 	// crash, the stored readings may end before the mark, which would look like a clock that was set back.
 	since int64
 
@@ -52,7 +52,7 @@ func newSourceFeed(source labelled.Source, a Agent, external map[string]string) 
 	return f
 }
 
-func (f *sourceFeed) slotSeconds() int64 { return f.interval }
+func (f *sourceFeed) SlotSeconds() int64 { return f.interval }
 
 // lag returns by how many seconds a sample may precede the interval in which it was read. cAdvisor
 // sets its own timestamps, and a measurement that is new follows the previous reading. Any scraped target may
@@ -77,7 +77,7 @@ func (f *sourceFeed) collection(ctx context.Context, p period.Period) (labelled.
 	return labelled.Collection{}, err
 }
 
-func (f *sourceFeed) newest(ctx context.Context) (slot int64, ok bool, err error) {
+func (f *sourceFeed) Newest(ctx context.Context) (slot int64, ok bool, err error) {
 	now := time.Now().Unix()
 	c, err := f.collection(ctx, period.Period{From: min(f.since, now), To: now + maxAhead})
 	if err != nil || len(c.Enabled) == 0 {
@@ -87,7 +87,7 @@ func (f *sourceFeed) newest(ctx context.Context) (slot int64, ok bool, err error
 	return f.since - f.lag(), true, nil
 }
 
-func (f *sourceFeed) first(ctx context.Context, from, to int64) (int64, error) {
+func (f *sourceFeed) First(ctx context.Context, from, to int64) (int64, error) {
 	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + f.lag()})
 	if len(c.Stored) == 0 {
 		return to + 1, err
@@ -95,13 +95,13 @@ func (f *sourceFeed) first(ctx context.Context, from, to int64) (int64, error) {
 	return c.Stored.Bounds().From - f.lag(), err
 }
 
-func (f *sourceFeed) groups(context.Context, int64, int64) ([]model.PodRef, error) {
+func (f *sourceFeed) Groups(context.Context, int64, int64) ([]model.PodRef, error) {
 	return slices.Clone(f.metrics), nil
 }
 
-func (f *sourceFeed) add(ctx context.Context, r *request, metric model.PodRef, from, to int64) error {
+func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric model.PodRef, from, to int64) error {
 	described := labelled.FamilyOf(metric.Name)
-	meta := metadata{help: described.Help, kind: metricType(described.Type)}
+	meta := remotewrite.Metadata{Type: metricType(described.Type), Help: described.Help}
 	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}
 	for s, err := range f.reader.Select(ctx, from*1000, to*1000+999, name) {
 		if err != nil {
@@ -112,51 +112,22 @@ func (f *sourceFeed) add(ctx context.Context, r *request, metric model.PodRef, f
 		}
 		f.samples = f.samples[:0]
 		for _, p := range s.Points {
-			f.samples = appendSample(f.samples, p.T, p.V)
+			f.samples = remotewrite.AppendSample(f.samples, p.T, p.V)
 		}
 		f.labels = f.target.AppendStoredLabels(f.labels[:0], s.Labels)
-		f.labels = withExternal(append(f.labels, exposition.Label{Name: nameLabel, Value: metric.Name}), f.external)
-		r.add(meta, f.labels, f.samples)
-		r.samples += len(s.Points)
+		f.labels = remotewrite.WithExternal(append(f.labels, exposition.Label{Name: nameLabel, Value: metric.Name}), f.external)
+		r.Add(meta, f.labels, f.samples, len(s.Points))
 	}
 	return nil
 }
 
-func metricType(t labelled.Type) uint64 {
+func metricType(t labelled.Type) remotewrite.MetricType {
 	switch t {
 	case labelled.Counter:
-		return typeCounter
+		return remotewrite.Counter
 	case labelled.Histogram:
-		return typeHistogram
+		return remotewrite.Histogram
 	default:
-		return typeGauge
+		return remotewrite.Gauge
 	}
-}
-
-const (
-	// noSources is the value of [Config.Sources] that selects no source.
-	noSources = "none"
-	// defaultSources omits proc and host, because a store that also receives node_exporter's series
-	// would count each node twice.
-	defaultSources = "cadvisor,kubelet,scrape"
-)
-
-// parseSources returns the sources whose series may be sent.
-func parseSources(text string) ([]labelled.Source, error) {
-	names := strings.Fields(strings.ReplaceAll(text, ",", " "))
-	if len(names) == 0 {
-		return parseSources(defaultSources)
-	}
-	if slices.Equal(names, []string{noSources}) {
-		return nil, nil
-	}
-	known := append(labelled.Sources(), labelled.Scrape)
-	var sources []labelled.Source
-	for _, name := range names {
-		if !slices.Contains(known, labelled.Source(name)) {
-			return nil, invalid("sources", "has the unknown source %q: use some of %v, or only %s", name, known, noSources)
-		}
-		sources = append(sources, labelled.Source(name))
-	}
-	return sources, nil
 }

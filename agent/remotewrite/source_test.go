@@ -19,8 +19,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // A collectingNode also has labelled series: of proc every 30 s, and of the kubelet's two sources
@@ -73,16 +75,25 @@ func (n *collectingNode) live(d time.Duration) {
 }
 
 // sender returns a Sender of all sources that the configuration selects. A nil transport is the network.
-func (n *collectingNode) sender(cfg Config, dir string, to http.RoundTripper, relieved func() bool) *Sender {
-	s := New(cfg, Agent{
-		Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir, Relieved: relieved,
+func (n *collectingNode) sender(cfg remotewrite.Config, dir string, to http.RoundTripper, relieved func() bool) *Sender {
+	return n.senderWith(cfg, dir, relieved, func(o *remotewrite.Options) {
+		o.Transport = to
+		if isFollower(o) {
+			o.MaxRequest = 100 // so that a histogram needs several requests
+		}
+	})
+}
+
+func isFollower(o *remotewrite.Options) bool {
+	_, isSummary := o.Feed.(*seriesBuilder)
+	return !isSummary
+}
+
+func (n *collectingNode) senderWith(cfg remotewrite.Config, dir string, relieved func() bool, adjust func(*remotewrite.Options)) *Sender {
+	return New(cfg, Agent{
+		Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir, Relieved: relieved, adjust: adjust,
 		Sources: []labelled.Source{labelled.Proc, labelled.Cadvisor, labelled.Kubelet}, Series: n.series,
 	}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	s.store.transport = to
-	for _, f := range s.followers {
-		f.store.transport, f.size.usual = to, 100 // so that a histogram needs several requests
-	}
-	return s
 }
 
 func runSender(t *testing.T, s *Sender) (stop func()) {
@@ -93,7 +104,7 @@ func runSender(t *testing.T, s *Sender) (stop func()) {
 }
 
 // expected returns the summary's samples, and those of the sources that are due.
-func (n *collectingNode) expected(sources ...labelled.Source) points {
+func (n *collectingNode) expected(sources ...labelled.Source) remotewritetest.Points {
 	want := maps.Clone(n.want)
 	for _, s := range n.series.Series {
 		if !slices.Contains(sources, s.Source) {
@@ -112,7 +123,7 @@ func (n *collectingNode) expected(sources ...labelled.Source) points {
 		slices.Sort(all)
 		for _, p := range s.Points {
 			if p.T < due {
-				want.set(strings.Join(all, ","), p.T, p.V)
+				want.Set(strings.Join(all, ","), p.T, p.V)
 			}
 		}
 	}
@@ -120,7 +131,7 @@ func (n *collectingNode) expected(sources ...labelled.Source) points {
 }
 
 // staleMarkers counts the stale markers.
-func (p points) staleMarkers() (n int) {
+func staleMarkers(p remotewritetest.Points) (n int) {
 	for _, series := range p {
 		for x := range maps.Values(series) {
 			if math.Float64bits(x) == staleMarker {
@@ -133,23 +144,23 @@ func (p points) staleMarkers() (n int) {
 
 func TestSourcesAreBackfilled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store, dir := newCollectingNode(t, 20*time.Minute), newReceiver(), t.TempDir()
+		n, store, dir := newCollectingNode(t, 20*time.Minute), remotewritetest.NewStore(), t.TempDir()
 		n.collectUntil(time.Now())
 		stop := runSender(t, n.sender(testConfig, dir, store, nil))
 		n.live(5 * time.Minute)
-		store.check(t, n.expected(labelled.Sources()...))
+		store.Check(t, n.expected(labelled.Sources()...))
 
-		store.setFault(func(*http.Request) (*http.Response, error) { return nil, errAway })
+		store.SetFault(func(*http.Request) (*http.Response, error) { return nil, remotewritetest.ErrDown })
 		n.live(5 * time.Minute)
 		stop()
 		n.live(5 * time.Minute)
 		s := n.sender(testConfig, dir, store, nil)
 		defer runSender(t, s)()
 		n.live(time.Minute)
-		store.setFault(nil)
+		store.SetFault(nil)
 		n.live(6 * time.Minute)
-		store.check(t, n.expected(labelled.Sources()...))
-		if got := store.got.staleMarkers(); got < 7 {
+		store.Check(t, n.expected(labelled.Sources()...))
+		if got := staleMarkers(store.Got); got < 7 {
 			t.Errorf("%d stale markers for the pods that ended", got)
 		}
 		if p := s.data().(status); len(p.Problems) > 0 || len(p.Sources) != 3 || p.Sources[labelled.Proc].Written == 0 {
@@ -160,7 +171,7 @@ func TestSourcesAreBackfilled(t *testing.T) {
 
 func TestSourcesContinueAtTheNextAgent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newCollectingNode(t, 10*time.Minute), newReceiver()
+		n, store := newCollectingNode(t, 10*time.Minute), remotewritetest.NewStore()
 		n.collectUntil(time.Now())
 		var relieved atomic.Bool
 		old := n.sender(testConfig, t.TempDir(), store, relieved.Load)
@@ -172,20 +183,20 @@ func TestSourcesContinueAtTheNextAgent(t *testing.T) {
 		if err := next.Resume(old.Mark()); err != nil {
 			t.Fatal(err)
 		}
-		var released mark
+		var released remotewrite.Mark
 		if err := json.Unmarshal([]byte(old.Mark()), &released); err != nil || released.Sent == 0 || released.Store != old.id {
 			t.Errorf("a released agent reads the mark %+v: %v", released, err)
 		}
 		defer runSender(t, next)()
 		n.live(5 * time.Minute)
-		store.check(t, n.expected(labelled.Sources()...))
+		store.Check(t, n.expected(labelled.Sources()...))
 	})
 }
 
 // A crash loses the newest labelled samples, which the store already has.
 func TestSourcesAfterCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store, dir := newCollectingNode(t, 10*time.Minute), newReceiver(), t.TempDir()
+		n, store, dir := newCollectingNode(t, 10*time.Minute), remotewritetest.NewStore(), t.TempDir()
 		n.collectUntil(time.Now())
 		stop := runSender(t, n.sender(testConfig, dir, store, nil))
 		n.live(3 * time.Minute)
@@ -195,24 +206,28 @@ func TestSourcesAfterCrash(t *testing.T) {
 		n.series.Collected = saved
 		defer runSender(t, n.sender(testConfig, dir, store, nil))()
 		n.live(5 * time.Minute)
-		store.check(t, n.expected(labelled.Sources()...))
+		store.Check(t, n.expected(labelled.Sources()...))
 	})
 }
 
 func TestSourcesDoNotDelayTheSummary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store, hanging := newCollectingNode(t, time.Minute), newReceiver(), newReceiver()
-		hanging.setFault(func(r *http.Request) (*http.Response, error) {
+		n, store, hanging := newCollectingNode(t, time.Minute), remotewritetest.NewStore(), remotewritetest.NewStore()
+		hanging.SetFault(func(r *http.Request) (*http.Response, error) {
 			<-r.Context().Done()
 			return nil, r.Context().Err()
 		})
-		s := n.sender(testConfig, t.TempDir(), store, nil)
-		s.followers[labelled.Proc].store.transport = hanging
+		s := n.senderWith(testConfig, t.TempDir(), nil, func(o *remotewrite.Options) {
+			o.Transport = store
+			if isFollower(o) {
+				o.Transport = hanging
+			}
+		})
 		defer runSender(t, s)()
 		n.live(2 * time.Minute)
 		for range 8 {
 			n.live(slotSeconds * time.Second)
-			store.check(t, n.want)
+			store.Check(t, n.want)
 		}
 		if p := s.data().(status).Problems; len(p) != 1 || !strings.HasPrefix(p[0], "Sending the series of ") {
 			t.Errorf("problems %q", p)
@@ -229,16 +244,16 @@ func TestSelectedSources(t *testing.T) {
 	} {
 		t.Run(text, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, store, cfg := newCollectingNode(t, time.Minute), newReceiver(), testConfig
+				n, store, cfg := newCollectingNode(t, time.Minute), remotewritetest.NewStore(), testConfig
 				cfg.Sources = text
 				defer runSender(t, n.sender(cfg, t.TempDir(), store, nil))()
 				n.live(4 * time.Minute)
-				store.check(t, n.expected(want...))
+				store.Check(t, n.expected(want...))
 			})
 		})
 	}
 	for _, text := range []string{"cpu", "none,proc"} {
-		cfg := Config{URL: testConfig.URL, Sources: text}
+		cfg := remotewrite.Config{URL: testConfig.URL, Sources: text}
 		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "REMOTE_WRITE_SOURCES") {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -249,7 +264,7 @@ func TestUnsentSourcesAreLogged(t *testing.T) {
 	for text, want := range map[string]int{"": 1, "proc,kubelet": 0} {
 		var log strings.Builder
 		agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Proc, labelled.Kubelet}}
-		New(Config{URL: testConfig.URL, Sources: text}, agent, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
+		New(remotewrite.Config{URL: testConfig.URL, Sources: text}, agent, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
 		if got := strings.Count(log.String(), `variable=REMOTE_WRITE_SOURCES sources=[proc]`); got != want || strings.Count(log.String(), "\n") != want {
 			t.Errorf("sources %q: the log is %q", text, &log)
 		}
@@ -258,42 +273,42 @@ func TestUnsentSourcesAreLogged(t *testing.T) {
 
 func TestScrapedSeriesAreSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newCollectingNode(t, 0), newReceiver()
+		n, store := newCollectingNode(t, 0), remotewritetest.NewStore()
 		cfg := testConfig
 		cfg.Sources = "" // The default includes them.
 		s := New(cfg, Agent{
 			Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Scrape}, Series: n.series,
+			adjust: func(o *remotewrite.Options) { o.Transport = store },
 		}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-		s.store.transport, s.followers[labelled.Scrape].store.transport = store, store
 		defer runSender(t, s)()
 
-		want := points{}
+		want := remotewritetest.Points{}
 		for i := range 40 {
 			at := time.Now().Unix()
 			var samples []labelled.Sample
 			if i < 20 {
 				samples = append(samples, labelled.Sample{Labels: labels.FromStrings("__name__", "go_goroutines", "instance", "10.0.0.1:80", "job", "web"), T: at * 1000, V: float64(i)})
-				want.set(goroutines, at*1000, float64(i))
+				want.Set(goroutines, at*1000, float64(i))
 			}
 			if i == 10 { // A target begins to set timestamps.
 				late := (at - 100) * 1000
 				samples = append(samples, labelled.Sample{Labels: labels.FromStrings("__name__", "late", "job", "web"), T: late, V: 1})
-				want.set(`__name__="late",cluster="test",job="web"`, late, 1)
+				want.Set(`__name__="late",cluster="test",job="web"`, late, 1)
 			}
 			if i == 5 { // A marker is not sent.
 				samples = append(samples, labelled.Sample{Labels: targets.OutlineOfPod("shop", "web").Marker("why"), T: at * 1000, V: 15})
 			}
 			if i == 11 {
-				want.set(`__name__="late",cluster="test",job="web"`, at*1000, math.Float64frombits(staleMarker))
+				want.Set(`__name__="late",cluster="test",job="web"`, at*1000, math.Float64frombits(staleMarker))
 			}
 			if i == 20 {
-				want.set(goroutines, at*1000, math.Float64frombits(staleMarker))
+				want.Set(goroutines, at*1000, math.Float64frombits(staleMarker))
 			}
 			n.series.Append(labelledtest.Batch(labelled.Scrape, at, labelled.ScrapeSlot, samples...))
 			n.live(labelled.ScrapeSlot)
 		}
 		maps.Copy(want, n.want)
-		store.check(t, want)
+		store.Check(t, want)
 	})
 }
 

@@ -27,9 +27,9 @@ func staleAfter(resolution time.Duration) int64 {
 	return slot * max(model.StaleSlots+1, (60+slot-1)/slot)
 }
 
-// newest returns the newest slot to send. That is the ring's newest slot or, after a
+// Newest returns the newest slot to send. That is the ring's newest slot or, after a
 // pause, the slot in which all series end.
-func (m *seriesBuilder) newest(context.Context) (slot int64, ok bool, err error) {
+func (m *seriesBuilder) Newest(context.Context) (slot int64, ok bool, err error) {
 	slot, _, ok = m.history.Latest()
 	// The sampler is done with a slot before the next one is over.
 	if end := slot + staleAfter(m.resolution); ok && time.Since(time.Unix(end, 0)) >= 2*m.resolution {
@@ -38,9 +38,9 @@ func (m *seriesBuilder) newest(context.Context) (slot int64, ok bool, err error)
 	return slot, ok, nil
 }
 
-func (m *seriesBuilder) slotSeconds() int64 { return int64(m.resolution / time.Second) }
+func (m *seriesBuilder) SlotSeconds() int64 { return int64(m.resolution / time.Second) }
 
-func (m *seriesBuilder) first(ctx context.Context, from, to int64) (first int64, failed error) {
+func (m *seriesBuilder) First(ctx context.Context, from, to int64) (first int64, failed error) {
 	first = to + 1
 	for b, err := range m.history.Chunks(ctx, model.Query{From: from, To: to}) {
 		if err != nil {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 

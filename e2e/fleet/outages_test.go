@@ -19,12 +19,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink/sqltest"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )

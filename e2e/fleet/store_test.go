@@ -13,10 +13,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
+	agentwrite "github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
@@ -79,7 +80,7 @@ func backfillStore(t *testing.T, url string, k *truth.Kubelet, span truth.Span) 
 		_ = s.Sample(t.Context(), slot) // it fails during an outage, and the judge notices any other loss
 	}
 	cfg := remotewrite.Config{URL: url + "/api/v1/write", Backfill: remotewrite.Backfill{Initial: "1h"}}
-	sender := remotewrite.New(cfg, remotewrite.Agent{Node: node, Resolution: defaultSlots, Dir: t.TempDir()}, history, log, reg)
+	sender := agentwrite.New(cfg, agentwrite.Agent{Node: node, Resolution: defaultSlots, Dir: t.TempDir()}, history, log, reg)
 	ctx, stop := context.WithCancel(t.Context())
 	var sending sync.WaitGroup
 	sending.Go(func() { sender.Run(ctx) })

@@ -21,7 +21,7 @@ import (
 )
 
 // A Config describes the store and how to send to it. Its fields hold text as it was
-// given, because an invalid setting must not stop the agent: a [Sender] reports it.
+// given, because an invalid setting must not stop the process: a [Sender] reports it.
 // The content of each file can be in an environment variable instead.
 type Config struct {
 	// URL is the store's endpoint.
@@ -37,7 +37,7 @@ type Config struct {
 	Backfill                  Backfill
 	// Headers are added to each request, and Labels to each series.
 	Headers, Labels Pairs
-	// Sources lists the sources whose labelled series are sent. Empty means cadvisor, kubelet and scrape.
+	// Sources lists the sources whose labelled series an agent sends. Empty means cadvisor, kubelet and scrape.
 	Sources string
 
 	unknown []string // environment variables with our prefix that no setting reads
@@ -90,18 +90,32 @@ func (f *flagSet) pairs(p *Pairs, flag, usage string) {
 	f.set.Var(p, flag, usage+"; from "+name)
 }
 
-// AddFlags adds the flags. Their defaults come from the environment, so that a Secret can
+// AddFlags adds an agent's flags. Their defaults come from the environment, so that a Secret can
 // hold them.
 func (c *Config) AddFlags(set *pflag.FlagSet) {
-	fs := flagSet{set: set}
-	c.Headers, c.Labels, c.OAuth2.Params = Pairs{hidden: true}, Pairs{}, Pairs{hidden: true}
+	fs := &flagSet{set: set}
 	fs.text(&c.URL, "remote-write-url", "send this node's samples to the store at this URL, by Prometheus remote write; off if empty")
+	fs.text(&c.Sources, "remote-write-sources", "which of --sources and scrape to send beside the kubelet's summary, separated by commas, or "+noSources+"; "+defaultSources+" if empty")
+	fs.text(&c.Backfill.Rate, "remote-write-backfill-rate", "samples per second that all agents share while they backfill; an agent may always send 1.5 times its usual rate; "+strconv.Itoa(defaultBackfillRate)+" if empty")
+	c.addCommonFlags(fs)
+}
+
+// AddStoreFlags adds an aggregator's flags, which lack the choice of sources.
+func (c *Config) AddStoreFlags(set *pflag.FlagSet) {
+	fs := &flagSet{set: set}
+	fs.text(&c.URL, "remote-write-url", "the URL of the store to which --export sends, by Prometheus remote write")
+	fs.text(&c.Backfill.Rate, "remote-write-backfill-rate", "samples per second of a backfill; the export may always send 1.5 times its usual rate; "+strconv.Itoa(defaultBackfillRate)+" if empty")
+	fs.variable("remote-write-sources") // Agents read it from the same Secret.
+	c.addCommonFlags(fs)
+}
+
+// addCommonFlags adds the remaining flags, and then looks for unknown variables.
+func (c *Config) addCommonFlags(fs *flagSet) {
+	c.Headers, c.Labels, c.OAuth2.Params = Pairs{hidden: true}, Pairs{}, Pairs{hidden: true}
 	fs.pairs(&c.Headers, "remote-write-headers", "headers of each request, such as X-Scope-OrgID=team")
 	fs.pairs(&c.Labels, "remote-write-labels", "labels of each series, such as cluster=production")
-	fs.text(&c.Sources, "remote-write-sources", "which of --sources and scrape to send beside the kubelet's summary, separated by commas, or "+noSources+"; "+defaultSources+" if empty")
 	fs.text(&c.Backfill.Initial, "remote-write-initial-backfill", "how much history to send to a new store; "+defaultInitialBackfill+" if empty")
 	fs.text(&c.Backfill.Max, "remote-write-max-backfill", "how much history to send after an outage, such as 2h; all if empty")
-	fs.text(&c.Backfill.Rate, "remote-write-backfill-rate", "samples per second that all agents share while they backfill; an agent may always send 1.5 times its usual rate; "+strconv.Itoa(defaultBackfillRate)+" if empty")
 	fs.user(&c.Username, "remote-write-username", "user for basic authentication")
 	fs.file(&c.PasswordFile, "remote-write-password-file", "file with the user's password, read for each request")
 	fs.file(&c.TokenFile, "remote-write-bearer-token-file", "file with a bearer token, read for each request")
@@ -133,6 +147,9 @@ func unknownVariables(known []string) (names []string) {
 	slices.Sort(names)
 	return names
 }
+
+// Unknown returns the sorted names of the environment variables that begin with REMOTE_WRITE_ and that no setting reads.
+func (c *Config) Unknown() []string { return c.unknown }
 
 // Enabled reports whether remote write is configured: there is a URL, or an unknown variable that
 // may be a misspelling of it.

@@ -10,11 +10,11 @@ const (
 	throttledFor = 10 * time.Minute
 )
 
-// A pacer spreads a backfill over time, so that the agent stays within its share of the rate.
+// A pacer spreads a backfill over time, so that the sender stays within its share of the rate.
 type pacer struct {
-	rate   float64    // samples per second, for all agents
-	agents func() int // see Agent.Agents
-	// yields reports whether another sender of this agent is using the rate. Nil means never.
+	rate    float64    // samples per second, for all senders
+	senders func() int // see Options.Senders
+	// yields reports whether another sender of this process is using the rate. Nil means never.
 	yields func() bool
 
 	density   float64 // samples per second of the history that was sent last
@@ -33,17 +33,17 @@ func (p *pacer) throttle() { p.throttled = time.Now() }
 
 // speed returns the seconds of history to send per second.
 func (p *pacer) speed() float64 {
-	agents := 1
-	if p.agents != nil {
-		agents = p.agents()
+	senders := 1
+	if p.senders != nil {
+		senders = p.senders()
 	}
-	if agents == 0 || p.density == 0 || time.Since(p.throttled) < throttledFor || p.yields != nil && p.yields() {
+	if senders == 0 || p.density == 0 || time.Since(p.throttled) < throttledFor || p.yields != nil && p.yields() {
 		return minSpeed
 	}
-	return min(max(p.rate/float64(agents)/p.density, minSpeed), maxSpeed)
+	return min(max(p.rate/float64(senders)/p.density, minSpeed), maxSpeed)
 }
 
-// batch returns the seconds of history to send together. An agent sends about one batch per
+// batch returns the seconds of history to send together. A sender sends about one batch per
 // slot, so that the bursts of a fleet are spread like its usual requests.
 func (p *pacer) batch(slot int64) int64 { return max(int64(p.speed()), 2) * slot }
 

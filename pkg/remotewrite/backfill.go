@@ -77,23 +77,23 @@ func (s *Sender) start(ctx context.Context, newest int64) error {
 		}
 	}
 	// The stale markers for the last slots that were sent may still be due.
-	first, err := s.firstSlot(ctx, s.mark.Sent+1-staleAfter(s.agent.Resolution), newest)
+	first, err := s.firstSlot(ctx, s.mark.Sent+1-int64(s.staleAfter/time.Second), newest)
 	if err != nil {
 		return err
 	}
 	if first > max(s.mark.Sent, s.mark.To) {
-		s.mark = mark{Store: s.id, Sent: min(first, newest) - 1}
+		s.mark = Mark{Store: s.id, Sent: min(first, newest) - 1}
 	}
 	s.started = true
 	return nil
 }
 
-// trim skips the history that is older than the ring's retention or the limit.
+// trim skips the history that is older than the feed's retention or the limit.
 func (s *Sender) trim(ctx context.Context, newest int64) error {
 	if s.mark.Sent == 0 {
 		return nil
 	}
-	if expired := newest - int64(s.agent.Retention/time.Second); s.agent.Retention > 0 && s.mark.Sent < expired {
+	if expired := newest - int64(s.retention/time.Second); s.retention > 0 && s.mark.Sent < expired {
 		s.skip(s.mark.Sent, expired, skipExpired)
 	}
 	// A delay of a few slots is no backfill.
@@ -117,7 +117,7 @@ func (s *Sender) skip(from, to int64, reason string) {
 	if to < s.mark.To { // the store has some pods up to there, and would reject them
 		s.mark.Sent = to
 	} else {
-		s.mark = mark{Store: s.id, Sent: to}
+		s.mark = Mark{Store: s.id, Sent: to}
 	}
 	s.recordSkipped(from, to, reason)
 }
@@ -125,6 +125,6 @@ func (s *Sender) skip(from, to int64, reason string) {
 // firstSlot returns a time in the range from from to to before which the range has no samples.
 // It returns to+1 if the range has none.
 func (s *Sender) firstSlot(ctx context.Context, from, to int64) (int64, error) {
-	first, err := s.feed.first(ctx, from, to)
+	first, err := s.feed.First(ctx, from, to)
 	return max(first, from), s.checkRead(ctx, err)
 }

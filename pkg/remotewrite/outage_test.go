@@ -6,14 +6,18 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // During a long outage the sender backs off to maxRetry and no further. Afterwards it backfills
 // every sample.
 func TestOutage(t *testing.T) {
 	for name, fail := range map[string]func(*http.Request) (*http.Response, error){
-		"refused":     func(*http.Request) (*http.Response, error) { return nil, errAway },
-		"bad gateway": func(*http.Request) (*http.Response, error) { return response(http.StatusBadGateway, ""), nil },
+		"refused": func(*http.Request) (*http.Response, error) { return nil, remotewritetest.ErrDown },
+		"bad gateway": func(*http.Request) (*http.Response, error) {
+			return remotewritetest.Response(http.StatusBadGateway, ""), nil
+		},
 		"no response": func(r *http.Request) (*http.Response, error) {
 			<-r.Context().Done()
 			return nil, r.Context().Err()
@@ -21,15 +25,15 @@ func TestOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, store := newNode(t, time.Minute), newReceiver()
+				n, store := newNode(t, time.Minute), remotewritetest.NewStore()
 				n.sample()
-				_, stop := n.start(t.TempDir(), store, io.Discard)
+				_, stop := n.start(store, io.Discard)
 				defer stop()
 				n.live(time.Minute)
 
 				var failed time.Time
 				var longest time.Duration // between a failure and the next request
-				store.setFault(func(r *http.Request) (*http.Response, error) {
+				store.SetFault(func(r *http.Request) (*http.Response, error) {
 					if !failed.IsZero() {
 						longest = max(longest, time.Since(failed))
 					}
@@ -41,9 +45,9 @@ func TestOutage(t *testing.T) {
 					t.Errorf("the longest backoff is %v, want %v to %v", longest, maxRetry/2, maxRetry)
 				}
 
-				store.setFault(nil)
+				store.SetFault(nil)
 				n.live(requestTimeout + maxRetry + 3*time.Minute)
-				store.check(t, n.want)
+				store.Check(t, n.want)
 			})
 		})
 	}

@@ -13,7 +13,7 @@ import (
 
 const (
 	// maxRequest is the size at which a message is sent, in bytes before compression: a slot of
-	// a full node. The agent's memory grows by a multiple of it.
+	// a full node. The sender's memory grows by a multiple of it.
 	maxRequest = 256 << 10
 	// reducedFor is how long messages stay smaller after a response with status 413.
 	reducedFor = time.Hour
@@ -38,7 +38,7 @@ func (l *sizeLimit) reduce(size int) {
 }
 
 // A part is the samples of some pods in the slots from from to to. The zero PodRef is the node.
-// A source has metrics in place of pods.
+// Other feeds have other groups, such as metrics, in place of pods.
 type part struct {
 	pods     []model.PodRef
 	from, to int64
@@ -66,7 +66,7 @@ type batch struct {
 func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	all := part{from: s.mark.Sent + 1, to: s.mark.To}
 	readFailures := s.readFailures
-	all.pods, err = s.feed.groups(ctx, all.from, all.to)
+	all.pods, err = s.feed.Groups(ctx, all.from, all.to)
 	if err := s.checkRead(ctx, err); err != nil {
 		return 0, err
 	}
@@ -75,6 +75,7 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	}
 	var b batch
 	if err := s.sendPart(ctx, all, &b); err != nil {
+		s.refused = cmp.Or(b.refused, s.refused)
 		return b.samples, err
 	}
 	if b.samples > 0 {
@@ -85,7 +86,7 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	} else {
 		s.recordSkipped(s.mark.Sent, all.to, skipUnreadable)
 	}
-	s.mark = mark{Store: s.id, Sent: all.to} // saved with the next batch
+	s.mark = Mark{Store: s.id, Sent: all.to} // saved with the next batch
 	return b.samples, nil
 }
 
@@ -95,7 +96,7 @@ func (s *Sender) sendPart(ctx context.Context, p part, b *batch) error {
 		s.request.reset(s.version)
 		n := 0
 		for ; n < len(p.pods) && (s.request.samples == 0 || s.request.Size() < s.size.bytes()); n++ {
-			if err := s.checkRead(ctx, s.feed.add(ctx, &s.request, p.pods[n], p.from, p.to)); err != nil {
+			if err := s.checkRead(ctx, s.feed.Add(ctx, &s.request, p.pods[n], p.from, p.to)); err != nil {
 				return err
 			}
 		}

@@ -48,6 +48,10 @@ func (e *responseError) final() bool {
 	switch e.status {
 	case http.StatusBadRequest, http.StatusConflict, http.StatusUnprocessableEntity: // 409 is Thanos'
 		return true
+	case http.StatusInternalServerError:
+		// Prometheus 2.42 returns this for a sample before its out-of-order window. The whole text must match:
+		// a store with replicas may list such a rejection beside an error that is worth retrying.
+		return e.text == "too old sample"
 	}
 	return e.tooLarge() || e.status/100 == 2
 }
@@ -62,7 +66,7 @@ func (e *responseError) tooOld() bool {
 
 // checkResponse returns nil if a response confirms all samples of a request, errVersion if the store needs
 // the other version, and otherwise a [responseError]. The error contains none of the secrets.
-func checkResponse(resp *http.Response, r *request, secrets []string) error {
+func checkResponse(resp *http.Response, r *Request, secrets []string) error {
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxText))
 	text := string(body)
 	for _, secret := range secrets {

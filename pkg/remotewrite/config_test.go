@@ -1,12 +1,12 @@
 package remotewrite
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,7 +69,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// An invalid setting is reported in the log, the status and a metric, without its secret.
+// An invalid setting is reported in an error and a metric, without its secret.
 func TestInvalidSettings(t *testing.T) {
 	for name, c := range map[string]struct {
 		env   env
@@ -102,14 +102,13 @@ func TestInvalidSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, shown := configure(t, c.env, strings.Fields(c.flag)...)
-			var log bytes.Buffer
-			s := New(*cfg, Agent{Dir: t.TempDir()}, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
+			s := NewSender(cfg, Options{Metrics: NewMetrics(prometheus.NewRegistry()), Logger: slog.New(slog.DiscardHandler)})
 			s.Run(t.Context()) // returns at once
-			page, logged := fmt.Sprint(s.data()), strings.ReplaceAll(log.String(), `\"`, `"`)
-			if !strings.Contains(page, c.cause) || !strings.Contains(logged, c.cause) || testutil.ToFloat64(s.metrics.valid) != 0 {
-				t.Errorf("want %q and the metric at 0; status %s, log %s", c.cause, page, logged)
+			reported := fmt.Sprint(s.Err(), cfg.Unknown())
+			if !strings.Contains(reported, c.cause) || testutil.ToFloat64(s.metrics.valid) != 0 {
+				t.Errorf("want %q and the metric at 0: %s", c.cause, reported)
 			}
-			if all := page + logged + shown; strings.Contains(all, "s3cret") {
+			if all := reported + shown; strings.Contains(all, "s3cret") {
 				t.Errorf("the secret is in %s", all)
 			}
 		})
@@ -118,9 +117,20 @@ func TestInvalidSettings(t *testing.T) {
 
 func TestUnknownVariableIsReported(t *testing.T) {
 	cfg, _ := configure(t, env{"TOKEN": "s3cret", "SERVICE_HOST": "10.0.0.1", "PORT_80_TCP": "tcp://10.0.0.1:80"})
-	s := New(*cfg, Agent{}, nil, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if p := s.data().(status).Problems; len(p) != 1 || !strings.Contains(p[0], "ignored: REMOTE_WRITE_TOKEN.") || testutil.ToFloat64(s.metrics.valid) != 1 {
-		t.Errorf("problems %q; want one, and valid settings", p)
+	if !slices.Equal(cfg.Unknown(), []string{"REMOTE_WRITE_TOKEN"}) || cfg.Validate() != nil {
+		t.Errorf("unknown variables %q; want one, and valid settings", cfg.Unknown())
+	}
+}
+
+// Aggregators read the agents' Secret, but have no sources.
+func TestStoreFlagsIgnoreSources(t *testing.T) {
+	t.Setenv(envPrefix+"URL", "http://store/push")
+	t.Setenv(envPrefix+"SOURCES", "misspelled")
+	var cfg Config
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+	cfg.AddStoreFlags(fs)
+	if err := cfg.Validate(); err != nil || !cfg.Enabled() || len(cfg.Unknown()) > 0 || fs.Lookup("remote-write-sources") != nil {
+		t.Errorf("error %v, unknown variables %q", err, cfg.Unknown())
 	}
 }
 

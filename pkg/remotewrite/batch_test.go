@@ -9,27 +9,29 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
 )
 
 // A request that is too large is split by pods and then by time, and no sample is lost.
 func TestTooLargeIsSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, time.Hour), newReceiver()
+		n, store := newNode(t, time.Hour), remotewritetest.NewStore()
 		n.sample()
 		const limit = 1100 // bytes: enough for a slot of a pod, but not for a batch of it
 		rejected := 0
-		store.setFault(func(r *http.Request) (*http.Response, error) {
+		store.SetFault(func(r *http.Request) (*http.Response, error) {
 			if r.ContentLength > limit {
 				rejected++
-				return response(http.StatusRequestEntityTooLarge, ""), nil
+				return remotewritetest.Response(http.StatusRequestEntityTooLarge, ""), nil
 			}
-			return store.take(r)
+			return store.Take(r)
 		})
-		s, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) { s.size.usual = maxRequest })
+		s, stop := n.start(store, io.Discard, func(s *Sender) { s.size.usual = maxRequest })
 		defer stop()
 		n.live(5 * time.Minute)
-		store.check(t, n.want)
-		if p := s.data().(status); rejected == 0 || p.Refused > 0 || p.Protocol != "2.0" || len(p.Problems) > 0 {
+		store.Check(t, n.want)
+		if p := reportOf(s); rejected == 0 || p.Refused > 0 || p.Protocol != "2.0" || len(p.Problems) > 0 {
 			t.Errorf("%d requests were too large, status %+v", rejected, p)
 		}
 		rejected = 0
@@ -43,15 +45,15 @@ func TestTooLargeIsSplit(t *testing.T) {
 // What cannot be split is dropped and reported, and the other pods arrive.
 func TestTooLargeIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, store := newNode(t, 10*time.Minute), newReceiver()
+		n, store := newNode(t, 10*time.Minute), remotewritetest.NewStore()
 		n.sample()
 		var log bytes.Buffer
-		s, stop := n.start(t.TempDir(), store, &log, func(s *Sender) {
-			store.setFault(func(r *http.Request) (*http.Response, error) {
+		s, stop := n.start(store, &log, func(s *Sender) {
+			store.SetFault(func(r *http.Request) (*http.Response, error) {
 				if _, ok := s.request.refs["cart"]; ok {
-					return response(http.StatusRequestEntityTooLarge, ""), nil
+					return remotewritetest.Response(http.StatusRequestEntityTooLarge, ""), nil
 				}
-				return store.take(r)
+				return store.Take(r)
 			})
 		})
 		defer stop()
@@ -63,8 +65,8 @@ func TestTooLargeIsDropped(t *testing.T) {
 				delete(n.want, series)
 			}
 		}
-		store.check(t, n.want)
-		if p := s.data().(status); p.Refused < dropped || !strings.Contains(log.String(), "status 413") {
+		store.Check(t, n.want)
+		if p := reportOf(s); p.Refused < dropped || !strings.Contains(log.String(), "status 413") {
 			t.Errorf("want at least %d refused samples; status %+v, log %s", dropped, p, &log)
 		}
 	})
@@ -85,17 +87,17 @@ func TestWrittenHeader(t *testing.T) {
 		"ignored in 1.0":  {v1, 204, 0, 10, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			store := newReceiver()
-			store.setFault(func(*http.Request) (*http.Response, error) {
-				resp := response(c.status, "")
+			store := remotewritetest.NewStore()
+			store.SetFault(func(*http.Request) (*http.Response, error) {
+				resp := remotewritetest.Response(c.status, "")
 				resp.Header.Set(writtenHeader, strconv.Itoa(c.header))
 				return resp, nil
 			})
-			s := newNode(t, 0).sender(t.TempDir(), store, io.Discard)
-			s.request = request{version: c.version, samples: 10}
+			s := newNode(t, 0).sender(store, io.Discard)
+			s.request = Request{version: c.version, samples: 10}
 			var b batch
-			if err := s.flush(t.Context(), part{}, &b); err != nil || len(store.requests) != 1 {
-				t.Fatalf("%d requests, error %v", len(store.requests), err)
+			if err := s.flush(t.Context(), part{}, &b); err != nil || len(store.Requests) != 1 {
+				t.Fatalf("%d requests, error %v", len(store.Requests), err)
 			}
 			if s.status.Written != c.written || s.status.Refused != c.refused {
 				t.Errorf("%d written and %d refused, want %d and %d", s.status.Written, s.status.Refused, c.written, c.refused)

@@ -23,12 +23,10 @@ func remedy(err error) string {
 	switch {
 	case errors.As(err, &response):
 		return response.remedy()
-	case errors.Is(err, errRead):
-		return "See /debug/ring."
 	case errors.Is(err, errToken):
 		return "Check the settings that begin with REMOTE_WRITE_OAUTH2_."
 	case errors.Is(err, errAWS):
-		return "Give the agents' service account an IAM role, or set REMOTE_WRITE_SIGV4_ACCESS_KEY and REMOTE_WRITE_SIGV4_SECRET_KEY."
+		return "Give this pod's service account an IAM role, or set REMOTE_WRITE_SIGV4_ACCESS_KEY and REMOTE_WRITE_SIGV4_SECRET_KEY."
 	case errors.Is(err, errVersion):
 		return "Check --remote-write-url (REMOTE_WRITE_URL): it is not a remote write endpoint."
 	case errors.As(err, &authority):

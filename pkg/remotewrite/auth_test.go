@@ -49,10 +49,10 @@ func connectTo(t *testing.T, server, more env, args ...string) (write func() err
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	s := newStore(cfg, userAgent(""))
+	s := newStore(cfg, "rollcall-agent/devel", nil)
 	t.Cleanup(s.reset)
 	return func() error {
-		return s.write(t.Context(), &request{version: v1, series: []byte("samples")}, func(error) bool { return false })
+		return s.write(t.Context(), &Request{version: v1, series: []byte("samples")}, func(error) bool { return false })
 	}
 }
 

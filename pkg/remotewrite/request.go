@@ -48,13 +48,21 @@ const (
 	metadataType, metadataHelp                  = 1, 3
 )
 
-// The types of metrics in 2.0.
-const typeCounter, typeGauge, typeHistogram = 1, 2, 3
+// A MetricType is the type of a metric family, with its number in 2.0.
+type MetricType uint64
 
-// A metadata describes a metric family.
-type metadata struct {
-	kind uint64
-	help string
+// The types of metric families.
+const (
+	Unknown MetricType = iota
+	Counter
+	Gauge
+	Histogram
+)
+
+// Metadata describes a metric family. Only 2.0 sends it.
+type Metadata struct {
+	Type MetricType
+	Help string
 }
 
 // tag returns the tag of one of these fields, which all fit into a byte.
@@ -65,16 +73,16 @@ func appendFieldHeader(b []byte, field protowire.Number, size int) []byte {
 	return binary.AppendUvarint(append(b, tag(field, protowire.BytesType)), uint64(size))
 }
 
-// appendSample appends a sample of a series. The time is in Unix milliseconds.
-func appendSample(b []byte, at int64, x float64) []byte {
-	milliseconds := uint64(at)
+// AppendSample appends a sample of a series. The time is in Unix milliseconds.
+func AppendSample(b []byte, ms int64, v float64) []byte {
+	milliseconds := uint64(ms)
 	b = appendFieldHeader(b, seriesSamples, 2+protowire.SizeVarint(milliseconds)+protowire.SizeFixed64())
 	b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), milliseconds)
-	return protowire.AppendFixed64(append(b, tag(sampleValue, protowire.Fixed64Type)), math.Float64bits(x))
+	return protowire.AppendFixed64(append(b, tag(sampleValue, protowire.Fixed64Type)), math.Float64bits(v))
 }
 
-// A request is a message under construction. Its memory is reused for the next one.
-type request struct {
+// A Request is a message under construction. Its memory is reused for the next one.
+type Request struct {
 	version version
 	samples int
 	series  []byte // encoded
@@ -84,7 +92,7 @@ type request struct {
 }
 
 // reset empties the request.
-func (r *request) reset(v version) {
+func (r *Request) reset(v version) {
 	r.version, r.samples = v, 0
 	r.series, r.symbols = r.series[:0], r.symbols[:0]
 	if r.refs == nil {
@@ -97,16 +105,16 @@ func (r *request) reset(v version) {
 }
 
 // Size returns the size of the message, in bytes.
-func (r *request) Size() int { return len(r.symbols) + len(r.series) }
+func (r *Request) Size() int { return len(r.symbols) + len(r.series) }
 
 // MarshalToSizedBuffer writes the message to b, for [remote.API.Write].
-func (r *request) MarshalToSizedBuffer(b []byte) (int, error) {
+func (r *Request) MarshalToSizedBuffer(b []byte) (int, error) {
 	n := copy(b, r.symbols)
 	return n + copy(b[n:], r.series), nil
 }
 
 // ref returns the index of a string in the symbol table of 2.0, and adds it if necessary.
-func (r *request) ref(s string) uint64 {
+func (r *Request) ref(s string) uint64 {
 	n, ok := r.refs[s]
 	if !ok {
 		n = uint64(len(r.refs))
@@ -117,7 +125,7 @@ func (r *request) ref(s string) uint64 {
 }
 
 // appendLabels appends labels in the encoding of the request's version.
-func (r *request) appendLabels(b []byte, labels []exposition.Label) []byte {
+func (r *Request) appendLabels(b []byte, labels []exposition.Label) []byte {
 	for _, l := range labels {
 		if r.version == v2 {
 			b = binary.AppendUvarint(binary.AppendUvarint(b, r.ref(l.Name)), r.ref(l.Value))
@@ -130,9 +138,13 @@ func (r *request) appendLabels(b []byte, labels []exposition.Label) []byte {
 	return b
 }
 
-// add adds a series of a family. The labels must be sorted by name, and the samples
-// encoded by appendSample.
-func (r *request) add(m metadata, labels []exposition.Label, samples []byte) {
+// Add adds a series of a family. The labels must be sorted by name, as by [WithExternal]. The samples
+// are count results of [AppendSample], oldest first. Add retains neither slice.
+func (r *Request) Add(m Metadata, labels []exposition.Label, samples []byte, count int) {
+	if count == 0 { // 2.0 forbids a series without samples
+		return
+	}
+	r.samples += count
 	b := r.appendLabels(r.scratch[:0], labels)
 	size := len(b)
 	b = append(b, samples...)
@@ -147,8 +159,8 @@ func (r *request) add(m metadata, labels []exposition.Label, samples []byte) {
 }
 
 // appendMetadata appends a family's metadata, which series have in 2.0 only.
-func (r *request) appendMetadata(b []byte, m metadata) []byte {
-	kind, help := m.kind, r.ref(m.help)
+func (r *Request) appendMetadata(b []byte, m Metadata) []byte {
+	kind, help := uint64(m.Type), r.ref(m.Help)
 	b = appendFieldHeader(b, seriesMetadata, 2+protowire.SizeVarint(kind)+protowire.SizeVarint(help))
 	b = protowire.AppendVarint(append(b, tag(metadataType, protowire.VarintType)), kind)
 	return protowire.AppendVarint(append(b, tag(metadataHelp, protowire.VarintType)), help)

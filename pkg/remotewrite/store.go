@@ -20,7 +20,7 @@ import (
 const (
 	// requestTimeout equals Prometheus' default timeout for remote write.
 	requestTimeout = 30 * time.Second
-	// shutdownGrace is how long a request in flight may continue when the agent stops.
+	// shutdownGrace is how long a request in flight may continue when the sender stops.
 	shutdownGrace = 3 * time.Second
 	// minRetry and maxRetry bound the retry delay, which doubles after each failure. maxRetry is
 	// also the period over which thousands of agents spread their retries when the store returns.
@@ -42,13 +42,13 @@ type store struct {
 	transport http.RoundTripper // nil means the default transport
 	client    *http.Client      // nil until connect
 	authorize authorizer        // nil until connect
-	message   *request          // the message being written
+	message   *Request          // the message being written
 	secrets   []string          // sent in the last attempt
 	failure   error             // the error of the last attempt
 }
 
-func newStore(cfg *Config, agent string) *store {
-	s := &store{busy: make(chan struct{}, 1), cfg: cfg, userAgent: agent}
+func newStore(cfg *Config, userAgent string, transport http.RoundTripper) *store {
+	s := &store{busy: make(chan struct{}, 1), cfg: cfg, userAgent: userAgent, transport: transport}
 	// The URL is omitted, because the api would change its path. Without one, this cannot fail.
 	s.api, _ = remote.NewAPI("",
 		remote.WithAPIHTTPClient(&http.Client{Transport: s}),
@@ -59,7 +59,7 @@ func newStore(cfg *Config, agent string) *store {
 // write sends a message until the store accepts it, rejects it permanently or needs the other
 // version; see [checkResponse]. It passes other failures to retry, which reports whether to
 // continue.
-func (s *store) write(ctx context.Context, r *request, retry func(error) bool) error {
+func (s *store) write(ctx context.Context, r *Request, retry func(error) bool) error {
 	select {
 	case s.busy <- struct{}{}:
 		defer func() { <-s.busy }()
@@ -95,10 +95,12 @@ func (s *store) RoundTrip(req *http.Request) (*http.Response, error) {
 		s.reset() // the token or the client certificate may have been replaced
 	}
 	if a, ok := errors.AsType[*responseError](s.failure); ok && !a.final() {
-		// Retry even after a wrong password or path, on which the api would give up. The ring keeps
+		// Retry even after a wrong password or path, on which the api would give up. The feed keeps
 		// the samples until an operator fixes the setting.
 		status = http.StatusServiceUnavailable
 		resp.Header.Set("Retry-After", retryAfter(resp.Header.Get("Retry-After")))
+	} else if status == http.StatusInternalServerError {
+		status = http.StatusBadRequest // The rejection is final, but the api would retry it.
 	}
 	return &http.Response{StatusCode: status, Header: resp.Header, Body: http.NoBody}, nil
 }
@@ -209,6 +211,3 @@ func withGrace(ctx context.Context, by time.Duration) (context.Context, context.
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
 	return longer, func() { stop(); cancel() }
 }
-
-// userAgent returns the User-Agent header that the protocol requires.
-func userAgent(version string) string { return "rollcall-agent/" + cmp.Or(version, "devel") }

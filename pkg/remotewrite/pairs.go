@@ -20,7 +20,7 @@ type Pairs struct {
 }
 
 // Set implements [pflag.Value]. It leaves errors to [Config.Validate], because pflag would
-// print the text and stop the agent.
+// print the text and stop the process.
 func (p *Pairs) Set(text string) error {
 	if !p.set {
 		p.Values, p.err, p.set = nil, nil, true

@@ -1,0 +1,271 @@
+package remotewrite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+const (
+	// defaultMaxBatch limits the history in one batch. It is long enough that labels are the
+	// smaller part of a request, and short enough to bound memory.
+	defaultMaxBatch = 300 * time.Second
+	// notYetWait is the longest wait after [ErrNotYet].
+	notYetWait = 15 * time.Second
+	// singleSlots is the number of slots sent one by one after a start. A power loss may have left an
+	// old mark, so the store may have some slots already. It would reject new slots that share a
+	// request with those.
+	singleSlots = 8
+	// overlap is the number of slots that are sent again after another sender that sent them has
+	// gone.
+	overlap = 4
+	// maxReadFailures is the number of failed reads, one per slot, after which unreadable history is
+	// skipped.
+	maxReadFailures = 20
+	// closeWait limits the shutdown of a Sender. It exceeds shutdownGrace.
+	closeWait = 5 * time.Second
+)
+
+// errRead is wrapped by errors of the history.
+var errRead = errors.New("read the history")
+
+// A Sender sends the samples of one [Feed]. Run must be called only once. Report and Err may be called at any time.
+type Sender struct {
+	cfg     *Config
+	id      string // of the store
+	invalid error  // of the settings; if it is not nil, nothing is sent
+	limits  limits
+	logger  *slog.Logger
+	log     *obs.TransitionLog
+	markLog *obs.TransitionLog
+	metrics *Metrics
+
+	// See Options for these.
+	interval, offset time.Duration
+	retention        time.Duration
+	staleAfter       time.Duration
+	maxBatchSeconds  int64
+	isRelieved       func() bool
+	storagePage      string
+
+	followers []*Sender
+	leader    *Sender     // of a follower
+	failing   atomic.Bool // the last attempt failed
+	behind    atomic.Bool // a backfill is in progress
+
+	feed         Feed
+	pacer        pacer
+	size         sizeLimit
+	store        *store
+	marks        Marks
+	version      version
+	request      Request
+	mark         Mark
+	restored     bool   // the saved mark was loaded
+	started      bool   // the first slot to send is known
+	singleSlots  int    // slots still to be sent one by one
+	retried      bool   // this step had to wait for the store
+	readFailures int    // failed reads since the last complete batch
+	refused      error  // why the store rejected samples of the last batch
+	skipped      string // the reason of the last skip, until the sender has caught up
+
+	mu     sync.Mutex
+	status Progress
+}
+
+// Run sends samples until ctx is done. It then returns within a few seconds, even if the disk or
+// the store hangs.
+func (s *Sender) Run(ctx context.Context) {
+	if s.invalid != nil {
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		var followers sync.WaitGroup
+		defer followers.Wait()
+		for _, follower := range s.followers {
+			followers.Go(func() { follower.run(ctx) })
+		}
+		s.run(ctx)
+	}()
+	<-ctx.Done()
+	select {
+	case <-done:
+	case <-time.After(closeWait):
+	}
+}
+
+// CatchUp sends the feed's unsent samples at once, without the limit of the rate, and saves the mark. It waits for
+// an unavailable store until ctx is done. It does not include followers, and must not be called while Run is running.
+func (s *Sender) CatchUp(ctx context.Context) error {
+	if s.invalid != nil {
+		return s.invalid
+	}
+	s.restore()
+	defer s.store.close()
+	defer s.save()
+	for {
+		sent, err := s.step(ctx)
+		if ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+		s.recordAttempt(ctx, err)
+		if err != nil || sent == 0 {
+			return err
+		}
+	}
+}
+
+// restore loads the saved mark, unless it is loaded.
+func (s *Sender) restore() {
+	if s.restored {
+		return
+	}
+	mark, err := s.marks.Load(s.id)
+	if err != nil || mark.Store != s.id {
+		mark = Mark{Store: s.id}
+	}
+	s.mark = mark
+	s.restored = true
+	s.markLog.Set(err)
+}
+
+func (s *Sender) run(ctx context.Context) {
+	s.restore()
+	defer s.store.close()
+	defer s.save()
+	for wait := s.untilTurn(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		if s.leader != nil && s.leader.failing.Load() { // the leader has the first claim on the store
+			wait = s.untilTurn()
+			continue
+		}
+		began := time.Now()
+		s.retried = false
+		sent, err := s.step(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		s.behind.Store(sent > 0)
+		s.recordAttempt(ctx, err)
+		switch {
+		case errors.Is(err, ErrNotYet):
+			wait = min(s.untilTurn(), notYetWait)
+		case errors.Is(err, errVersion):
+			wait = maxRetry
+		case sent == 0:
+			wait = s.untilTurn()
+		case s.retried:
+			wait = s.pacer.interval(sent)
+		default:
+			took := time.Since(began)
+			wait = max(s.pacer.interval(sent)-took, took) // if the store or the node is slow, idle half of the time
+		}
+	}
+}
+
+func (s *Sender) slotSeconds() int64 { return s.feed.SlotSeconds() }
+
+// untilTurn returns the time until the sender's offset in the interval, which is above zero.
+func (s *Sender) untilTurn() time.Duration {
+	now := time.Duration(time.Now().UnixNano()) % s.interval
+	return (s.offset-now+2*s.interval-1)%s.interval + 1
+}
+
+func (s *Sender) relieved() bool { return s.isRelieved != nil && s.isRelieved() }
+
+// step sends the next slots. It returns the seconds of history that they cover, or 0 once the
+// sender has caught up.
+func (s *Sender) step(ctx context.Context) (sent int64, err error) {
+	newest, ok, err := s.feed.Newest(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", errRead, err)
+	}
+	if !ok {
+		return 0, nil
+	}
+	if s.relieved() {
+		// If the other sender goes away, this one resumes with the last few slots, some of which the
+		// store may have.
+		behind := overlap * s.slotSeconds()
+		s.mark, s.started, s.singleSlots = Mark{Store: s.id, Sent: max(s.mark.Sent, newest-behind)}, true, singleSlots
+		return 0, nil
+	}
+	if err := s.trim(ctx, newest); err != nil {
+		return 0, err
+	}
+	if !s.started {
+		if err := s.start(ctx, newest); err != nil {
+			return 0, err
+		}
+	}
+	if newest < s.mark.Sent { // the clock was set back
+		s.mark = Mark{Store: s.id, Sent: newest - 1}
+	}
+	for s.mark.Sent < newest && ctx.Err() == nil {
+		if s.mark.To <= s.mark.Sent {
+			s.mark.To = s.batchEnd(newest)
+			s.save()
+		}
+		from, samples := s.mark.Sent, 0
+		if samples, err = s.send(ctx); errors.Is(err, errVersion) {
+			s.version = s.version.other()
+			samples, err = s.send(ctx)
+		}
+		if err != nil {
+			return 0, err
+		}
+		seconds := s.mark.Sent - from
+		s.pacer.observe(samples, seconds)
+		if samples == 0 || s.mark.Sent >= newest {
+			continue
+		}
+		if a, ok := errors.AsType[*responseError](s.refused); ok && a.tooOld() {
+			// Rejected samples count against the store's rate limit too.
+			err = s.skipUntil(ctx, s.mark.Sent+(newest-s.mark.Sent)/probeFraction, skipTooOld)
+		}
+		return seconds, err
+	}
+	s.skipped = ""
+	return 0, nil
+}
+
+// batchEnd returns the last slot of the next batch.
+func (s *Sender) batchEnd(newest int64) int64 {
+	if one := s.mark.Sent + s.slotSeconds(); s.singleSlots > 0 || one >= newest {
+		s.singleSlots = max(s.singleSlots-1, 0)
+		return min(newest, one)
+	}
+	from := s.mark.Sent + 1
+	return min(newest, s.mark.Sent+s.pacer.batch(s.slotSeconds()), from-from%s.maxBatchSeconds+s.maxBatchSeconds-1)
+}
+
+// checkRead wraps an error from reading the history. After maxReadFailures errors it returns nil, so
+// that the unreadable part is skipped.
+func (s *Sender) checkRead(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if errors.Is(err, ErrNotYet) {
+		return err
+	}
+	s.readFailures++
+	if s.readFailures > maxReadFailures {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errRead, err)
+}
+
+func (s *Sender) save() { s.markLog.Set(s.marks.Save(s.mark)) }

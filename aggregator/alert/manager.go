@@ -81,6 +81,8 @@ type Manager struct {
 	metrics  metrics
 	view     atomic.Pointer[view]
 	restored atomic.Bool
+	// recordedUntil is in Unix seconds; see [Manager.RecordedUntil].
+	recordedUntil atomic.Int64
 	// incomplete is the result of [Manager.Incomplete].
 	incomplete atomic.Bool
 

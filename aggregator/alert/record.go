@@ -11,6 +11,7 @@ type Recorder interface {
 
 // record passes the alerts to [Env.Recorder].
 func (m *Manager) record(now time.Time) {
+	defer m.recordedUntil.Store(now.Unix())
 	if m.env.Recorder == nil {
 		return
 	}
@@ -21,6 +22,9 @@ func (m *Manager) record(now time.Time) {
 	all = append(all, m.storedResolved...)
 	m.env.Recorder.Record(now, all, !m.Incomplete())
 }
+
+// RecordedUntil returns the time up to which the due rules have been evaluated, and their alerts recorded.
+func (m *Manager) RecordedUntil() time.Time { return time.Unix(m.recordedUntil.Load(), 0) }
 
 // resolvedIn returns the resolved alerts of some stored rules.
 func resolvedIn(rules map[string]storedRule) []Alert {

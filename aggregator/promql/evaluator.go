@@ -132,6 +132,8 @@ type Options struct {
 	Recordings *recording.Set
 	// NoMachines limits the metrics of node_exporter to the cluster's nodes, unless a selector lists only other jobs.
 	NoMachines bool
+	// NoCache bypasses the result cache, for times that no client will query again.
+	NoCache bool
 
 	// inBatch is set for a query of [Evaluator.Batch].
 	inBatch bool
@@ -154,7 +156,7 @@ type Session struct {
 	payer *confinedReader
 	// inConcurrentRule is set within a recording rule that runs beside others. The rules that it uses run in turn.
 	inConcurrentRule bool
-	// bypassesCache is set within a [subtotalRead], whose pushdowns would otherwise evict its results from the cache.
+	// bypassesCache is set with [Options.NoCache], and within a [subtotalRead], whose pushdowns would otherwise evict its results from the cache.
 	bypassesCache bool
 	// defaultsLookback is set unless the caller chose the lookback.
 	defaultsLookback bool
@@ -217,6 +219,7 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 			own.resolver.Machines = nil
 		}
 		s := &Session{evaluator: &own, opts: opts, failures: newRuleFailures(), defaultsLookback: defaultsLookback, needsTime: needsTime}
+		s.bypassesCache = opts.NoCache
 		s.covered = s.newUnion()
 		s.readsOthers = new(atomic.Bool)
 		s.lacksBuckets = new(atomic.Bool)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
@@ -93,4 +94,34 @@ func KnownLabels() []string {
 	}
 	delete(names, kubemetrics.ObjectLabels)
 	return slices.Sorted(maps.Keys(names))
+}
+
+// ComputedByAggregator returns the sorted names of the built-in rules and the derived families that no agent has.
+func ComputedByAggregator() []string {
+	var names []string
+	for i := range rules {
+		names = append(names, rules[i].Name)
+	}
+	for _, f := range families {
+		if f.Derived != nil && f.Name != exposition.StartTime {
+			names = append(names, f.Name)
+		}
+	}
+	return withoutCollected(names)
+}
+
+// HardwareOfAggregator returns the sorted names of the families about hardware that no agent has.
+func HardwareOfAggregator() []string {
+	var names []string
+	for _, f := range hardware.Families() {
+		names = append(names, f.Name)
+	}
+	return withoutCollected(names)
+}
+
+// withoutCollected sorts names, and removes the repeated ones and the approximations.
+func withoutCollected(names []string) []string {
+	names = slices.DeleteFunc(names, func(name string) bool { return labelled.FamilyOf(name) != nil })
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -25,6 +25,7 @@ const (
 	CertificateDeadline  = "rollcall_certificate_deadline_timestamp_seconds"
 	CertificateUnusable  = "rollcall_certificate_unusable"
 	CutOff               = "rollcall_aggregator_cut_off"
+	ExportDelay          = "rollcall_export_delay_seconds"
 	HistoryLost          = "rollcall_history_lost_seconds"
 	MonitorRefused       = "rollcall_monitor_refused"
 	NotificationsFailing = "rollcall_notifications_failing"
@@ -46,6 +47,7 @@ var Help = map[string]string{
 	CertificateDeadline:  "When clients of the authenticated port will stop accepting its certificate, in Unix seconds, if that is at most a month away.",
 	CertificateUnusable:  "1 while the user's own certificate for the authenticated port is missing or invalid, otherwise 0.",
 	CutOff:               "1 while this aggregator cannot reach the API server, although another one can.",
+	ExportDelay:          "Age of the last minute that the export has delivered to the store of remote write, in seconds, rounded down to minutes.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	MonitorRefused:       "1 for each monitor that is refused, or that has an endpoint of which all targets are refused.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",

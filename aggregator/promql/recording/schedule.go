@@ -123,3 +123,12 @@ func appendIfNew(points []aggregate.Point, p aggregate.Point) []aggregate.Point 
 	}
 	return append(points, p)
 }
+
+// Window returns how far before a time the data begins on which the rule's last sample at that time depends.
+func (r *Entry) Window() time.Duration {
+	window := r.extent.back + r.Offset
+	if r.Interval > time.Minute {
+		window += r.Interval
+	}
+	return window
+}

@@ -204,6 +204,20 @@ func (s *Set) Names() []string {
 	return sortedSet(all)
 }
 
+// NamesOfTeams returns the sorted names of the rules in each untrusted namespace. The caller must not modify the lists.
+func (s *Set) NamesOfTeams() map[string][]string {
+	if s == nil {
+		return nil
+	}
+	all := map[string][]string{}
+	for namespace, p := range s.parts {
+		if namespace != "" && s.has(namespace) && len(p.names) > 0 {
+			all[namespace] = p.names
+		}
+	}
+	return all
+}
+
 // Matching returns the rules whose name and own labels a selector matches, sorted by name and namespace. It runs no regular
 // expression on the labels of foreign rules, whose length must not stop the reader; see [Set.Admitted].
 func (s *Set) Matching(ms model.Matchers) []*Entry {

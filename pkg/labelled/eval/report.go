@@ -279,7 +279,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		case len(c.Enabled) == 0 && r.Sampled.Seconds() <= seconds(Reach(r.Resolution)): // The store has no record before the first reading.
 			add(disabled.Intersect(r.Sampled), "the source was off, or the new agent had not read it yet; if that lasts, "+remedy(source), "")
 		default: // Only the blocks of the same run record that a source was on, and all may have been evicted.
-			add(disabled.Intersect(r.Sampled), "the source was off, or its series exceeded --max-series-disk or were lost; if it is off, "+remedy(source), "")
+			add(disabled.Intersect(r.Sampled), coverage.WhySourceOff+remedy(source), "")
 		}
 		add(uncopied.Intersect(r.Sampled), "the copy of the node's series ends earlier", "")
 		add(c.Enabled.Subtract(c.Stored), "the agent could not read or store the source", c.Why)

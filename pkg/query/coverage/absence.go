@@ -3,6 +3,7 @@ package coverage
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -40,6 +41,12 @@ type Absence struct {
 	// caller may see nodes.
 	Err string `json:"error,omitempty"`
 }
+
+// WhySourceOff begins the reason for a period in which a node did not collect a source. The remedy follows.
+const WhySourceOff = "the source was off, or its series exceeded --max-series-disk or were lost; if it is off, "
+
+// IsSourceOff reports whether the reason is [WhySourceOff].
+func (a Absence) IsSourceOff() bool { return strings.HasPrefix(a.Why, WhySourceOff) }
 
 // Reason returns [Absence.Why] as a clause for messages.
 func (a Absence) Reason() string {

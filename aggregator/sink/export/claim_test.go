@@ -1,0 +1,70 @@
+package export
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+)
+
+func mustTake(t *testing.T, c *claim, want bool) {
+	t.Helper()
+	if err := c.take(t.Context()); err != nil || c.isHeld() != want {
+		t.Fatalf("%s holds the claim: %t, want %t (%v)", c.name, c.isHeld(), want, err)
+	}
+}
+
+func TestOneProcessHoldsClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := new(sharedstate.Memory)
+		a, b := newClaim(store, "a"), newClaim(store, "b")
+		progress := report{Mark: remotewrite.Mark{Store: "s", Sent: 60}}
+		mustTake(t, a, true)
+		for range 36 {
+			time.Sleep(pollEvery)
+			if err := a.renew(t.Context(), progress); err != nil || !a.isHeld() {
+				t.Fatalf("the claim was not renewed: %v", err)
+			}
+			mustTake(t, b, false)
+		}
+		if store.Writes() > 11 {
+			t.Errorf("%d writes in three minutes", store.Writes())
+		}
+
+		time.Sleep(takeAfter)
+		if a.isHeld() {
+			t.Error("a claim lasts without a renewal")
+		}
+		mustTake(t, b, true)
+		if err := a.release(t.Context(), report{}); err != nil {
+			t.Fatal(err)
+		}
+		mustTake(t, a, false)
+		if a.doc.report != progress {
+			t.Errorf("the progress is %+v, want %+v", a.doc.report, progress)
+		}
+
+		if err := b.release(t.Context(), progress); err != nil {
+			t.Fatal(err)
+		}
+		mustTake(t, a, true)
+	})
+}
+
+func TestClaimOfOtherContent(t *testing.T) {
+	with := func(content []byte) *claim {
+		store := new(sharedstate.Memory)
+		_, version, _ := store.Load(t.Context())
+		if err := store.Save(t.Context(), content, version); err != nil {
+			t.Fatal(err)
+		}
+		return newClaim(store, "a")
+	}
+	mustTake(t, with([]byte("damaged")), true)
+	later := with(sharedstate.Compress([]byte(`{"format": 2, "mark": []}`)))
+	if err := later.take(t.Context()); err == nil || later.isHeld() {
+		t.Errorf("a later format was overwritten (%v)", err)
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/export"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -33,7 +34,8 @@ type Aggregator struct {
 	agents    *agents.Client
 	fleet     *fleet.Fleet
 	evaluator *promql.Evaluator
-	restored  func() bool // see [alert.Manager.Restored]; nil if alerts are off
+	exporter  *export.Exporter // nil if the export is off
+	restored  func() bool      // see [alert.Manager.Restored]; nil if alerts are off
 	bind      func(ctx context.Context, flag, addr string) (net.Listener, error)
 	callers   *routes      // the routes of the authenticated port
 	api       http.Handler // the handler of --listen
@@ -61,6 +63,9 @@ func (a *Aggregator) Fleet() *fleet.Fleet { return a.fleet }
 
 // Evaluator returns the PromQL evaluator of Config.Listen and of the alerts, for tests of a whole fleet.
 func (a *Aggregator) Evaluator() *promql.Evaluator { return a.evaluator }
+
+// Exporter returns the exporter, or nil, for tests of a whole fleet.
+func (a *Aggregator) Exporter() *export.Exporter { return a.exporter }
 
 // Close releases an aggregator that was not run.
 func (a *Aggregator) Close() error {

@@ -84,6 +84,8 @@ type Connection struct {
 	// AlertStates stores the pending and firing alerts for all aggregators, and Notifications stores
 	// which messages they have sent.
 	AlertStates, Notifications sharedstate.Store
+	// Export stores which aggregator exports, and how far it is.
+	Export sharedstate.Store
 	// PodLocations records where the pods of each namespace have run.
 	PodLocations fleet.PodLocations
 	// Discovery has the targets of each node, and is required if Config.Scrape is enabled. Services must run it.

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/export"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -74,6 +75,7 @@ type Config struct {
 	PromQL  promql.Config
 	Compat  promcompat.Config
 	SQL     sqlsink.Config
+	Export  export.Config
 	Alerts  alert.Config
 	Scrape  ScrapeConfig
 
@@ -115,6 +117,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.PromQL.AddFlags(fs)
 	c.Compat.AddFlags(fs)
 	c.SQL.AddFlags(fs)
+	c.Export.AddFlags(fs)
 	c.Alerts.AddFlags(fs)
 	c.Scrape.addFlags(fs)
 	c.Identity.AddFlags(fs)
@@ -129,7 +132,7 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.Scrape.validate(), c.validateDashboard())
+	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.Scrape.validate(), c.Export.Validate(), c.validateDashboard())
 	if _, err := c.shares(); err != nil {
 		errs = append(errs, err)
 	}

@@ -303,7 +303,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.work = append(a.work, cfg.processors.Run)
 	}
 
-	// The sink.
+	// The sinks.
+	if cfg.Export.Enabled {
+		if err := a.wireExport(&cfg, version, all, kube, alerting, canQuery); err != nil {
+			return err
+		}
+		pages = append(pages, a.exporter.Page())
+	}
 	from := sqlsink.Source{Fleet: all, Slots: slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	from.Register = func() *register.View { return inv.View().Register }
 	sink := sqlsink.New(cfg.SQL, from, log, reg)

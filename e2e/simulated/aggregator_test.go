@@ -128,6 +128,9 @@ func (a *aggregator) config(address netip.AddrPort) app.Config {
 		f.t.Fatal(err)
 	}
 	cfg.Agents.Dial, cfg.Alerts.Dial = a.dial, a.dial
+	if f.store != nil {
+		cfg.Export.Transport = f.store
+	}
 	if f.large != nil {
 		cfg.Fanout.FewNodes = 1
 	}

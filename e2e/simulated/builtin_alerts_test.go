@@ -43,7 +43,7 @@ func TestBuiltinAlertsAndProblems(t *testing.T) {
 	wantAlerts, wantProblems := expectationsOf(t, objects)
 	wantAlerts[state.Ref{Kind: state.KindNode, Name: "sick"}] = strings.Fields(`KubeletCertificateExpiring NodeCPUSaturated NodeMemorySaturated
 		NodeDiskAlmostFull NodeDiskAlmostOutOfInodes NodeDiskFillingUp NodeDiskRunningOutOfInodes`)
-	wantAlerts[state.Ref{}] = strings.Fields(`RollcallHistoryLost RollcallNodesMissing RollcallNotificationsFailing RollcallRulesFailing
+	wantAlerts[state.Ref{}] = strings.Fields(`RollcallExportBehind RollcallHistoryLost RollcallNodesMissing RollcallNotificationsFailing RollcallRulesFailing
 		RollcallRetentionAtRisk RollcallRulesNotEvaluated RollcallRulesNotLoaded RollcallSinkFailing Watchdog`)
 	withTroubles(t, objects, func(c *churn) {
 		compareByObject(c.t, "alerts", c.matchingAlerts(), wantAlerts)

@@ -103,6 +103,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found, Serving: index,
 		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
 		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},
+		Export:        mortalStore{configMap{&f.exported, &f.apiDown}, a.killed},
 	}, nil
 }
 

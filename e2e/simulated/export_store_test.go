@@ -16,7 +16,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
+	promvalue "github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 )
 
@@ -118,7 +118,7 @@ func (s *remoteStore) at(unix int64, text string) (values map[string]float64, en
 		name := metricOf(l).String()
 		switch {
 		case !ok || !strings.Contains(name, text):
-		case value.IsStaleNaN(v):
+		case promvalue.IsStaleNaN(v):
 			ended = append(ended, name)
 		default:
 			values[name] = v

@@ -101,7 +101,7 @@ func (a *aggregator) exportPage() string {
 	return string(text)
 }
 
-func (c *churn) wantFiring(name string, want bool) {
+func (c *churn) wantAlerting(name string, want bool) {
 	c.t.Helper()
 	vector, _ := c.vectorAt(`ALERTS{alertstate="firing", alertname="`+name+`"}`, c.second()-60)
 	if isFiring := len(vector) > 0; isFiring != want {
@@ -141,11 +141,11 @@ func TestExportHasEveryMinuteThroughFaults(t *testing.T) {
 		c.advance(1250)
 		c.exporter().restart()
 		c.advance(2700)
-		c.wantFiring("RollcallExportBehind", true)
-		c.wantFiring("RollcallSinkFailing", false)
+		c.wantAlerting("RollcallExportBehind", true)
+		c.wantAlerting("RollcallSinkFailing", false)
 		c.store.down.Store(false)
 		c.advance(3300)
-		c.wantFiring("RollcallExportBehind", false)
+		c.wantAlerting("RollcallExportBehind", false)
 
 		c.wantExported(600, 3240, exportedMetrics...)
 		c.wantIncomplete(420, strings.Repeat("0", 48))
@@ -160,8 +160,8 @@ func TestExportGoesOnWhileStoreRejects(t *testing.T) {
 		c.store.rejects.Store(true)
 		c.advance(1800)
 		c.wantExported(600, 1740, "kube_pod_info")
-		c.wantFiring("RollcallSinkFailing", true)
-		c.wantFiring("RollcallExportBehind", false)
+		c.wantAlerting("RollcallSinkFailing", true)
+		c.wantAlerting("RollcallExportBehind", false)
 	}, builtinAlerts)
 }
 

@@ -67,6 +67,9 @@ type fleet struct {
 	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.
 	alertStates, notifications sharedstate.Memory
+	// exported is the ConfigMap with the position of the export. store is nil unless the fleet sends by remote write.
+	exported sharedstate.Memory
+	store    *remoteStore
 	// apiDown is set while the API server is down.
 	apiDown atomic.Bool
 }

@@ -804,6 +804,17 @@ groups:
       action: Read the error in the aggregator's log. Repair the sink while the nodes still have the samples to backfill.
       link: /
 
+  - alert: RollcallExportBehind
+    expr: max(rollcall_export_delay_seconds) > 600
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The long-term store lacks recent states and recorded series.
+      description: The export to the store of remote write is {{ $value | humanizeDuration }} behind.
+      action: Read the cause at an aggregator's /debug/export, or in its log. Repair it within the retention, and Rollcall backfills the gap.
+      link: /
+
   - alert: RollcallRulesFailing
     expr: max(rollcall_rules_failing) > 0
     for: 15m

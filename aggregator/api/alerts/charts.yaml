@@ -213,6 +213,11 @@ RollcallCertificateUnusable:
 RollcallSinkFailing:
   title: Failing sinks
   query: max by (sink) (rollcall_sink_failing)
+RollcallExportBehind:
+  title: Delay of the export
+  query: max(rollcall_export_delay_seconds)
+  unit: seconds
+  threshold: 600
 RollcallRulesFailing:
   title: Failing rules
   query: max(rollcall_rules_failing)

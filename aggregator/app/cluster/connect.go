@@ -64,6 +64,9 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		result.AlertStates = configmap.NewState(configMaps, configmap.Alerts)
 		result.Notifications = configmap.NewState(configMaps, configmap.Notifications)
 	}
+	if c.namespace != "" {
+		result.Export = configmap.NewState(kube.CoreV1().ConfigMaps(c.namespace), configmap.Export)
+	}
 	if c.authority {
 		var names []string
 		if c.servesPort() {

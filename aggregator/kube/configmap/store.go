@@ -1,5 +1,5 @@
-// Package configmap keeps what aggregators share in ConfigMaps: the register of nodes, and the
-// state of alerts and notifications.
+// Package configmap keeps what aggregators share in ConfigMaps: the register of nodes, the
+// state of alerts and notifications, and the position of the export.
 package configmap
 
 import (
@@ -20,6 +20,7 @@ const (
 	ConfigMap     = "rollcall-register"
 	Alerts        = "rollcall-alerts"
 	Notifications = "rollcall-notifications"
+	Export        = "rollcall-export"
 )
 
 // key is the key of the register in the ConfigMap's binaryData.
@@ -48,7 +49,7 @@ func New(configMaps ConfigMaps) *Store {
 	return &Store{configMaps: configMaps, name: ConfigMap, key: key}
 }
 
-// NewState returns the Store of [Alerts] or [Notifications].
+// NewState returns the Store of [Alerts], [Notifications] or [Export].
 func NewState(configMaps ConfigMaps, name string) *Store {
 	return &Store{configMaps: configMaps, name: name, key: stateKey}
 }

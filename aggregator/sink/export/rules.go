@@ -55,7 +55,6 @@ var readByDashboards = []string{
 	"node_namespace_pod_container:container_memory_rss",
 	"node_namespace_pod_container:container_memory_swap",
 	"node_namespace_pod_container:container_memory_working_set_bytes",
-	"node_time_seconds",
 }
 
 // selects reports whether the settings select a built-in or trusted rule. If not, it lists the rule as omitted.

@@ -211,7 +211,7 @@ func (c *cluster) startAPIServer(ctx context.Context, census *virtual.Census) er
 		PodsPerDeployment: deploymentPods,
 	}
 	if c.tenants {
-		cfg.ConfigMaps = []string{"rollcall-register", "rollcall-alerts", "rollcall-notifications"}
+		cfg.ConfigMaps = []string{"rollcall-register", "rollcall-alerts", "rollcall-notifications", "rollcall-export"}
 		cfg.Custom, err = tenants.Objects()
 		if err != nil {
 			return err

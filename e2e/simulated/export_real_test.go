@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -21,9 +23,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// A panel is a query in a form that the dashboards of kube-prometheus-stack use. CLUSTER stands for a matcher of the
+// A storePanel is a query in a form that the dashboards of kube-prometheus-stack use. CLUSTER stands for a matcher of the
 // label cluster.
-type panel struct {
+type storePanel struct {
 	query string
 	// lingers is set if the query selects series of a node itself that its agent sends. No marker ends them when the node is removed.
 	lingers bool
@@ -33,7 +35,7 @@ type panel struct {
 
 const ofCadvisor = `CLUSTER, job="kubelet", metrics_path="/metrics/cadvisor", container!="", image!=""`
 
-var storePanels = []panel{
+var storePanels = []storePanel{
 	{query: `sum by (namespace) (max by (namespace, pod, container) (node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m{CLUSTER}))`},
 	{query: `sum by (pod) (node_namespace_pod_container:container_memory_working_set_bytes{CLUSTER, node=~"node-.*", container!=""})`},
 	{query: `sum by (namespace) (container_memory_working_set_bytes{` + ofCadvisor + `})`},
@@ -121,7 +123,7 @@ func comparedRange(query string, epoch int64) url.Values {
 	return url.Values{"query": {query}, "start": {fmt.Sprint(epoch + firstCompared)}, "end": {fmt.Sprint(epoch + lastCompared)}, "step": {"60"}, "nocache": {"1"}}
 }
 
-func fetch(t *testing.T, address string) ([]byte, error) {
+func getBody(t *testing.T, address string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	if err != nil {
 		return nil, err
@@ -140,7 +142,7 @@ func fetch(t *testing.T, address string) ([]byte, error) {
 
 func queryStore(t *testing.T, store, query string, epoch int64) prommodel.Matrix {
 	t.Helper()
-	body, err := fetch(t, store+"/api/v1/query_range?"+comparedRange(query, epoch).Encode())
+	body, err := getBody(t, store+"/api/v1/query_range?"+comparedRange(query, epoch).Encode())
 	var response struct {
 		Data struct{ Result prommodel.Matrix }
 	}
@@ -222,7 +224,7 @@ func startVictoriaMetrics(t *testing.T) string {
 	}
 	t.Cleanup(func() { _ = process.Kill() })
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // It polls another process.
-		_, err := fetch(t, "http://"+address+"/health")
+		_, err := getBody(t, "http://"+address+"/health")
 		if err == nil {
 			return "http://" + address
 		}
@@ -238,7 +240,7 @@ func TestTwoClustersInVictoriaMetrics_Slow(t *testing.T) {
 	store := startVictoriaMetrics(t)
 	east, epoch := runExportingCluster(t, store+"/api/v1/write", "east", 1)
 	west, _ := runExportingCluster(t, store+"/api/v1/write", "west", 2)
-	if _, err := fetch(t, store+"/internal/force_flush"); err != nil {
+	if _, err := getBody(t, store+"/internal/force_flush"); err != nil {
 		t.Fatal(err)
 	}
 	compareWithStore(t, store, "east", east, epoch)
@@ -247,7 +249,9 @@ func TestTwoClustersInVictoriaMetrics_Slow(t *testing.T) {
 
 func TestClusterInPrometheus_Slow(t *testing.T) {
 	testenv.Slow(t, "runs Prometheus")
-	t.Parallel()
+	if program := os.Getenv("ROLLCALL_PROMETHEUS3"); program != "" {
+		t.Setenv("PATH", filepath.Dir(program)+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	}
 	const config = "storage: {tsdb: {out_of_order_time_window: 1d}}"
 	store := promtest.Run(t, freeAddress(t), config, "--web.enable-remote-write-receiver")
 	own, epoch := runExportingCluster(t, store.URL+"/api/v1/write", "east", 1)

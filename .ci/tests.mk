@@ -107,7 +107,7 @@ test-race: ### run the race detector on all packages with goroutines, and on som
 FLEETS  := ./e2e/fleet/ ./e2e/live/gossip/
 UNRACED := TestDemo_Slow TestMemoryLimit_Slow
 # .ci/run gives this step Prometheus 3. The other steps run these tests with Debian's Prometheus 2.
-REMOTE_WRITE := TestPrometheus TestPrometheusRejectsOldHistory TestPrometheusAcceptsSources_Slow
+REMOTE_WRITE := TestPrometheus TestPrometheusRejectsOldHistory TestPrometheusRejectsRepeats TestPrometheusAcceptsSources_Slow
 test-fleet: ### run the tests of the fleet and of gossip, most of them with the race detector, and remote write to Prometheus
 	CGO_ENABLED=1 $(TEST) -count=1 -race -p 1 -parallel 4 -skip '^$(call any_of,$(UNRACED))$$|_Release$$' $(FLEETS); status=$$?; \
 		$(TEST) -count=1 -run '^$(call any_of,$(REMOTE_WRITE))$$' ./agent/remotewrite || status=$$?; \

@@ -146,7 +146,7 @@ func documentedScrapeConfig(t *testing.T, address string) string {
 
 // runAgent runs an agent and its kubelet until the test ends. The kubelet has one pod, which
 // uses 2 cores, 1000 MiB of memory and 50 MiB of a volume.
-func runAgent(t *testing.T, host string, podName func() string, flags ...string) {
+func runAgent(t *testing.T, host string, podName func() string, flags ...string) *Agent {
 	t.Helper()
 	start := time.Now().Add(-time.Hour).Truncate(time.Second)
 	kubelet := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -162,10 +162,10 @@ func runAgent(t *testing.T, host string, podName func() string, flags ...string)
 	if err := os.WriteFile(token, []byte("token"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a := openAgent(t, append(flags, "--node-name=node-1", "--metric-resolution=1s", "--data-dir="+t.TempDir(),
-		"--kubelet-address="+address, "--kubelet-port="+port, "--kubelet-insecure-tls", "--kubelet-token-file="+token,
-		"--peer-listen="+host+":9810", "--local-listen="+host+":9811", "--metrics-listen="+host+":9812",
-		"--gossip-bind="+host, "--gossip-key-file=none", "--enrol="+host+":9810", "--tls-ca-file=none")...)
+	a := openAgent(t, append([]string{"--node-name=node-1", "--metric-resolution=1s", "--data-dir=" + t.TempDir(),
+		"--kubelet-address=" + address, "--kubelet-port=" + port, "--kubelet-insecure-tls", "--kubelet-token-file=" + token,
+		"--peer-listen=" + host + ":9810", "--local-listen=" + host + ":9811", "--metrics-listen=" + host + ":9812",
+		"--gossip-bind=" + host, "--gossip-key-file=none", "--enrol=" + host + ":9810", "--tls-ca-file=none"}, flags...)...)
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- a.Run(ctx) }()
@@ -175,6 +175,7 @@ func runAgent(t *testing.T, host string, podName func() string, flags ...string)
 			t.Error(err)
 		}
 	})
+	return a
 }
 
 // awaitValue evaluates an expression until it has a result, and returns the first value.

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 // Run samples and serves until ctx is done. If aggregators place copies, it then continues until
-// its history is stored elsewhere; see package holder. Finally it leaves the roster, completes the
+// its history is stored elsewhere; see package holder. Finally it flushes remote write, leaves the roster, completes the
 // responses in flight and closes the ring. It returns the error that stopped it early, and any
 // error of the shutdown.
 //
@@ -36,11 +37,10 @@ func (a *Agent) Run(ctx context.Context) error {
 	if a.enrol != nil {
 		done.Go(func() { a.enrol.Run(working) })
 	}
+	stages, reach := newShutdown(ctx)
+	defer reach.overdue()
 	if a.remote != nil {
-		done.Go(func() {
-			<-a.handoverDone // otherwise both agents would send
-			a.remote.Run(working)
-		})
+		done.Go(func() { a.runRemoteWrite(stages, func() bool { return member.Crashed(ctx) }) })
 	}
 	var err error
 	done.Go(func() {
@@ -51,11 +51,14 @@ func (a *Agent) Run(ctx context.Context) error {
 	case <-ctx.Done():
 	case <-working.Done(): // a server has failed
 	}
+	reach.begun()
 	if !member.Crashed(ctx) && !errors.Is(context.Cause(ctx), member.ErrStopAll) {
 		a.awaitRelease(working)
 	}
 	stopSampling()
 	sampled.Wait()
+	reach.collected()
+	defer time.AfterFunc(flushTimeout, reach.overdue).Stop()
 	a.holder.Finish(working) // also after a crash, because the server waits for open streams
 	stop(context.Cause(ctx))
 	done.Wait()

@@ -4,16 +4,21 @@
 // file next to the ring, and is handed to the node's next agent.
 //
 // Stale markers are derived from the ring, too. They are the same in a backfill, in a repeated
-// request and after a restart. An agent sends none when it stops, because it may be restarting. The store
-// therefore shows the series of a removed node until its lookback period has passed.
+// request and after a restart. An agent that stops does not end the series of running pods or of the node, because
+// it may be restarting. The store therefore shows those of a removed node until its lookback period has passed.
 //
 // Each source of labelled series has a follower, which is a Sender with its own mark. The store of
 // labelled series is its queue, and already has the stale markers. Followers pause while the summary
 // cannot be sent, and backfill at the minimum speed while it is behind.
 //
+// Scraped and cAdvisor's samples wait for up to two minutes, because a later reading may have older ones. An agent that
+// stops sends them early, and records for each series what it has sent. After a restart it sends the rest.
+//
 //	sender.go   constructing the senders
 //	source.go   the feed of a source of labelled series
 //	scraped.go  the feed of scraped series
+//	lagging.go  the flush of these feeds
+//	early.go    the record of what a flush has sent
 //	series.go   reading samples from the history, by entity
 //	entity.go   an entity's samples as series of pkg/exposition
 //	samples.go  the samples and stale markers of one series

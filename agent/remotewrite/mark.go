@@ -40,11 +40,7 @@ func newMarkFile(dir, name string) *markFile {
 
 // Load returns the saved mark of a store, or an empty mark if there is none.
 func (f *markFile) Load(store string) (remotewrite.Mark, error) {
-	var b []byte
-	err := f.do(func() (err error) {
-		b, err = os.ReadFile(f.path)
-		return err
-	})
+	b, err := f.read()
 	none := remotewrite.Mark{Store: store}
 	if errors.Is(err, fs.ErrNotExist) {
 		return none, nil
@@ -57,6 +53,19 @@ func (f *markFile) Load(store string) (remotewrite.Mark, error) {
 		return none, nil
 	}
 	return m, nil
+}
+
+// read returns the file's content.
+func (f *markFile) read() ([]byte, error) {
+	var b []byte
+	err := f.do(func() (err error) {
+		b, err = os.ReadFile(f.path)
+		return err
+	})
+	if err != nil { // After a timeout, the read may still set b.
+		return nil, err
+	}
+	return b, nil
 }
 
 // Save writes the mark.

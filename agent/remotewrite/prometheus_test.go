@@ -112,6 +112,46 @@ func TestPrometheusRejectsOldHistory(t *testing.T) {
 	}
 }
 
+// only1 is a network that refuses version 2.0 of the protocol.
+type only1 struct{ http.Transport }
+
+func (o *only1) RoundTrip(r *http.Request) (*http.Response, error) {
+	if strings.Contains(r.Header.Get("Content-Type"), "write.v2") {
+		return remotewritetest.Response(http.StatusUnsupportedMediaType, ""), nil
+	}
+	return o.Transport.RoundTrip(r)
+}
+
+// A sender that has lost its mark repeats samples, which Prometheus rejects. That does not block the sender, with or
+// without an out-of-order window.
+func TestPrometheusRejectsRepeats(t *testing.T) {
+	for _, window := range []string{"0s", "5m"} {
+		t.Run("window "+window, func(t *testing.T) {
+			store := promtest.Run(t, promAddress, "storage: {tsdb: {out_of_order_time_window: "+window+"}}", "--web.enable-remote-write-receiver")
+			for cluster, transport := range map[string]http.RoundTripper{"newest": nil, "first": &only1{http.Transport{DisableKeepAlives: true}}} {
+				n := newNode(t, 20*time.Minute)
+				send := func() remotewrite.Progress {
+					cfg := testConfig
+					cfg.URL = store.URL + "/api/v1/write"
+					cfg.Labels.Values = map[string]string{"cluster": cluster}
+					agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir()}
+					agent.adjust = func(o *remotewrite.Options) { o.Transport = transport }
+					s := New(cfg, agent, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+					sendAll(t, s.summary)
+					return s.progress()
+				}
+				n.sample()
+				send()
+				p := send()
+				got := askPrometheus(t, `{cluster="`+cluster+`"}[1h]`).Count()
+				if p.Refused == 0 || !p.SentUntil.Equal(*p.Newest) || got != n.want.Count() {
+					t.Errorf("the store has %d of %d samples: %+v", got, n.want.Count(), p)
+				}
+			}
+		})
+	}
+}
+
 // Prometheus accepts the series of all sources, and ends those with a stale marker.
 func TestPrometheusAcceptsSources_Slow(t *testing.T) {
 	testenv.Slow(t, "starts Prometheus")

@@ -34,10 +34,12 @@ type scrapedSeries struct {
 	labels  labels.Labels
 	samples []byte
 	count   int
+	hash    uint64
+	last    int64 // the time of the newest sample, in Unix milliseconds
 }
 
-func newScrapedFeed(a Agent, external map[string]string) *scrapedFeed {
-	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external)}
+func newScrapedFeed(a Agent, external map[string]string, early *earlySamples) *scrapedFeed {
+	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, nil, early)}
 	for i := range scrapedShards {
 		f.metrics = append(f.metrics, model.PodRef{Name: fmt.Sprintf("%02d", i)})
 	}
@@ -64,6 +66,7 @@ func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group mod
 		f.labels = f.labels[:0]
 		s.labels.Range(func(l labels.Label) { f.labels = append(f.labels, exposition.Label{Name: l.Name, Value: l.Value}) })
 		f.labels = remotewrite.WithExternal(f.labels, f.external)
+		f.early.note(group, s.hash, s.last)
 		r.Add(remotewrite.Metadata{}, f.labels, s.samples, s.count) // The store has no types or help texts.
 	}
 	if shard == scrapedShards-1 {
@@ -82,11 +85,16 @@ func (f *scrapedFeed) load(ctx context.Context, p period.Period) ([][]scrapedSer
 		if s.Source != labelled.Scrape || s.Labels.Get(nameLabel) == targets.MarkerMetric {
 			continue
 		}
-		one := scrapedSeries{labels: s.Labels, count: len(s.Points)}
-		for _, point := range s.Points {
+		hash := labels.StableHash(s.Labels)
+		points := f.early.unsent(hash, s.Points)
+		if len(points) == 0 {
+			continue
+		}
+		one := scrapedSeries{labels: s.Labels, count: len(points), hash: hash, last: points[len(points)-1].T}
+		for _, point := range points {
 			one.samples = remotewrite.AppendSample(one.samples, point.T, point.V)
 		}
-		shard := labels.StableHash(s.Labels) % scrapedShards
+		shard := hash % scrapedShards
 		shards[shard] = append(shards[shard], one)
 	}
 	return shards, nil

@@ -39,7 +39,7 @@ type Agent struct {
 	adjust func(*remotewrite.Options)
 }
 
-// A Sender sends the samples of one node. Run must be called only once. Page may be called at any time.
+// A Sender sends the samples of one node. Page may be called at any time.
 type Sender struct {
 	cfg     *remotewrite.Config
 	agent   Agent
@@ -71,7 +71,7 @@ func New(cfg remotewrite.Config, a Agent, h History, log *slog.Logger, reg prome
 	}))
 	sourceMetrics := newSourceMetrics(reg)
 	for _, source := range s.selectSources() {
-		s.addFollower(source, sourceMetrics.of(source, metrics))
+		s.addFollower(source, h, sourceMetrics.of(source, metrics))
 	}
 	s.logSettings()
 	return s
@@ -114,15 +114,17 @@ func (s *Sender) selectSources() (sources []labelled.Source) {
 	return sources
 }
 
-func (s *Sender) addFollower(source labelled.Source, metrics *remotewrite.Metrics) {
-	var feed remotewrite.Feed = newSourceFeed(source, s.agent, s.cfg.Labels.Values)
+func (s *Sender) addFollower(source labelled.Source, h History, metrics *remotewrite.Metrics) {
+	log := s.log.With("source", source)
+	early := &earlySamples{store: s.id, file: newMarkFile(s.agent.Dir, earlyName(source)), log: log}
+	var feed remotewrite.LaggingFeed = newSourceFeed(source, s.agent, s.cfg.Labels.Values, h, early)
 	if source == labelled.Scrape {
-		feed = newScrapedFeed(s.agent, s.cfg.Labels.Values)
+		feed = newScrapedFeed(s.agent, s.cfg.Labels.Values, early)
 	}
 	file := newMarkFile(s.agent.Dir, sourceMarkName(source))
 	offset := (s.agent.offset() + s.agent.Resolution/2) % s.agent.Resolution // apart from the summary's request
 	sender := s.summary.AddFollower(s.complete(remotewrite.Options{
-		Feed: feed, Marks: file, Metrics: metrics, Logger: s.log.With("source", source), Offset: offset,
+		Feed: feed, Marks: file, Metrics: metrics, Logger: log, Offset: offset,
 	}))
 	s.followers[source] = &follower{sender, file}
 }

@@ -31,14 +31,18 @@ type sourceFeed struct {
 	// crash, the stored readings may end before the mark, which would look like a clock that was set back.
 	since int64
 
+	early   *earlySamples
+	history History
+	running runningPods // during an early batch
+
 	// Buffers for one series.
 	labels  []exposition.Label
 	samples []byte
 }
 
-func newSourceFeed(source labelled.Source, a Agent, external map[string]string) *sourceFeed {
+func newSourceFeed(source labelled.Source, a Agent, external map[string]string, h History, early *earlySamples) *sourceFeed {
 	f := &sourceFeed{
-		reader: a.Series, source: source, external: external, since: time.Now().Unix(),
+		reader: a.Series, source: source, external: external, since: time.Now().Unix(), history: h, early: early,
 		target: exposition.Target{Node: a.Node, KubePrometheus: a.KubePrometheus},
 	}
 	for _, family := range labelled.Families() {
@@ -95,7 +99,9 @@ func (f *sourceFeed) First(ctx context.Context, from, to int64) (int64, error) {
 	return c.Stored.Bounds().From - f.lag(), err
 }
 
-func (f *sourceFeed) Groups(context.Context, int64, int64) ([]model.PodRef, error) {
+// Groups returns the source's metrics or shards.
+func (f *sourceFeed) Groups(_ context.Context, from, _ int64) ([]model.PodRef, error) {
+	f.early.prepare(from)
 	return slices.Clone(f.metrics), nil
 }
 
@@ -103,20 +109,30 @@ func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric mod
 	described := labelled.FamilyOf(metric.Name)
 	meta := remotewrite.Metadata{Type: metricType(described.Type), Help: described.Help}
 	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}
-	for s, err := range f.reader.Select(ctx, from*1000, to*1000+999, name) {
+	start := from
+	if len(f.running.pods) > 0 { // The last sample of a pod that has gone may have been sent already.
+		start -= labelled.MaxSkew
+	}
+	for s, err := range f.reader.Select(ctx, start*1000, to*1000+999, name) {
 		if err != nil {
 			return err
 		}
 		if s.Source != f.source { // A target may have the same metric.
 			continue
 		}
+		hash := labels.StableHash(s.Labels)
+		points := f.unsentPoints(&s, hash, from, to)
+		if len(points) == 0 {
+			continue
+		}
+		f.early.note(metric, hash, points[len(points)-1].T)
 		f.samples = f.samples[:0]
-		for _, p := range s.Points {
+		for _, p := range points {
 			f.samples = remotewrite.AppendSample(f.samples, p.T, p.V)
 		}
 		f.labels = f.target.AppendStoredLabels(f.labels[:0], s.Labels)
 		f.labels = remotewrite.WithExternal(append(f.labels, exposition.Label{Name: nameLabel, Value: metric.Name}), f.external)
-		r.Add(meta, f.labels, f.samples, len(s.Points))
+		r.Add(meta, f.labels, f.samples, len(points))
 	}
 	return nil
 }

@@ -15,6 +15,7 @@
 //	config.go   flags and their validation, with sources.go
 //	pairs.go    lists of headers and labels
 //	sender.go   the send loop
+//	flush.go    sending at once, before a stop
 //	backfill.go the limits of a backfill
 //	pace.go     the rate of a backfill
 //	batch.go    splitting slots into requests

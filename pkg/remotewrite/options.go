@@ -57,6 +57,7 @@ func newSender(cfg *Config, o Options) *Sender {
 		interval: o.Interval, offset: o.Offset, retention: o.Retention, staleAfter: o.StaleAfter,
 		isRelieved: o.Relieved, storagePage: o.StoragePage,
 
+		busy:            make(chan struct{}, 1),
 		logger:          o.Logger,
 		log:             obs.NewTransitionLog(o.Logger, "remote write"),
 		markLog:         obs.NewTransitionLog(o.Logger, "mark of remote write"),

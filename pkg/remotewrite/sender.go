@@ -1,7 +1,6 @@
 package remotewrite
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +35,7 @@ const (
 // errRead is wrapped by errors of the history.
 var errRead = errors.New("read the history")
 
-// A Sender sends the samples of one [Feed]. Run must be called only once. Report and Err may be called at any time.
+// A Sender sends the samples of one [Feed]. Report and Err may be called at any time.
 type Sender struct {
 	cfg     *Config
 	id      string // of the store
@@ -60,6 +59,7 @@ type Sender struct {
 	failing   atomic.Bool // the last attempt failed
 	behind    atomic.Bool // a backfill is in progress
 
+	busy         chan struct{} // a lock of the following fields; see exclusively
 	feed         Feed
 	pacer        pacer
 	size         sizeLimit
@@ -69,6 +69,7 @@ type Sender struct {
 	request      Request
 	mark         Mark
 	restored     bool   // the saved mark was loaded
+	early        bool   // the mark is that of sendEarly, and must not be saved
 	started      bool   // the first slot to send is known
 	singleSlots  int    // slots still to be sent one by one
 	retried      bool   // this step had to wait for the store
@@ -92,35 +93,14 @@ func (s *Sender) Run(ctx context.Context) {
 		var followers sync.WaitGroup
 		defer followers.Wait()
 		for _, follower := range s.followers {
-			followers.Go(func() { follower.run(ctx) })
+			followers.Go(func() { _ = follower.exclusively(ctx, follower.run) })
 		}
-		s.run(ctx)
+		_ = s.exclusively(ctx, s.run) // It fails only because ctx is done.
 	}()
 	<-ctx.Done()
 	select {
 	case <-done:
 	case <-time.After(closeWait):
-	}
-}
-
-// CatchUp sends the feed's unsent samples at once, without the limit of the rate, and saves the mark. It waits for
-// an unavailable store until ctx is done. It does not include followers, and must not be called while Run is running.
-func (s *Sender) CatchUp(ctx context.Context) error {
-	if s.invalid != nil {
-		return s.invalid
-	}
-	s.restore()
-	defer s.store.close()
-	defer s.save()
-	for {
-		sent, err := s.step(ctx)
-		if ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err())
-		}
-		s.recordAttempt(ctx, err)
-		if err != nil || sent == 0 {
-			return err
-		}
 	}
 }
 
@@ -138,14 +118,27 @@ func (s *Sender) restore() {
 	s.markLog.Set(err)
 }
 
-func (s *Sender) run(ctx context.Context) {
+// exclusively runs work with the mark loaded, and then saves the mark. It first waits for earlier work, which outlives
+// its caller if the disk hangs.
+func (s *Sender) exclusively(ctx context.Context, work func(context.Context) error) error {
+	select {
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	s.restore()
 	defer s.store.close()
 	defer s.save()
+	return work(ctx)
+}
+
+// run sends until ctx is done, and returns its error.
+func (s *Sender) run(ctx context.Context) error {
 	for wait := s.untilTurn(); ; {
 		select {
 		case <-ctx.Done():
-			return
+			return ctx.Err()
 		case <-time.After(wait):
 		}
 		if s.leader != nil && s.leader.failing.Load() { // the leader has the first claim on the store
@@ -156,7 +149,7 @@ func (s *Sender) run(ctx context.Context) {
 		s.retried = false
 		sent, err := s.step(ctx)
 		if ctx.Err() != nil {
-			return
+			return ctx.Err()
 		}
 		s.behind.Store(sent > 0)
 		s.recordAttempt(ctx, err)
@@ -219,11 +212,8 @@ func (s *Sender) step(ctx context.Context) (sent int64, err error) {
 			s.mark.To = s.batchEnd(newest)
 			s.save()
 		}
-		from, samples := s.mark.Sent, 0
-		if samples, err = s.send(ctx); errors.Is(err, errVersion) {
-			s.version = s.version.other()
-			samples, err = s.send(ctx)
-		}
+		from := s.mark.Sent
+		samples, err := s.sendInAnyVersion(ctx)
 		if err != nil {
 			return 0, err
 		}
@@ -240,6 +230,16 @@ func (s *Sender) step(ctx context.Context) (sent int64, err error) {
 	}
 	s.skipped = ""
 	return 0, nil
+}
+
+// sendInAnyVersion is like send, but changes the version of the protocol if the store needs the other one.
+func (s *Sender) sendInAnyVersion(ctx context.Context) (samples int, err error) {
+	samples, err = s.send(ctx)
+	if errors.Is(err, errVersion) {
+		s.version = s.version.other()
+		return s.send(ctx)
+	}
+	return samples, err
 }
 
 // batchEnd returns the last slot of the next batch.
@@ -268,4 +268,8 @@ func (s *Sender) checkRead(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: %w", errRead, err)
 }
 
-func (s *Sender) save() { s.markLog.Set(s.marks.Save(s.mark)) }
+func (s *Sender) save() {
+	if !s.early {
+		s.markLog.Set(s.marks.Save(s.mark))
+	}
+}

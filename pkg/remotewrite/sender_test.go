@@ -103,7 +103,7 @@ func TestAnswers(t *testing.T) {
 				if sent := p.SentUntil != nil && p.SentUntil.Equal(*p.Newest); sent != c.sent || len(store.Requests) > c.requests {
 					t.Errorf("%d requests, sent %v, want %v", len(store.Requests), sent, c.sent)
 				}
-				if !strings.Contains(log.String(), c.log) || strings.Count(log.String(), "\n") != 1 || log.Len() > 1000 {
+				if !strings.Contains(log.String(), c.log) || strings.Count(log.String(), "msg=") != strings.Count(log.String(), "skips history")+1 || log.Len() > 1000 {
 					t.Errorf("it logs %s", &log)
 				}
 			})

@@ -76,8 +76,13 @@ func (store *Store) RoundTrip(req *http.Request) (*http.Response, error) {
 // Take handles a request regardless of the fault.
 func (store *Store) Take(req *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
-	remote.NewWriteHandler(handler{store}, remote.MessageTypes{remote.WriteV2MessageType}).ServeHTTP(w, req)
+	store.Handler().ServeHTTP(w, req)
 	return w.Result(), nil
+}
+
+// Handler returns the store as the handler of a server. It ignores the fault.
+func (store *Store) Handler() http.Handler {
+	return remote.NewWriteHandler(handler{store}, remote.MessageTypes{remote.WriteV2MessageType})
 }
 
 // A handler is the store as the library calls it.

@@ -1,0 +1,106 @@
+package remotewrite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// flushWait limits the end of a flush whose context is done. It exceeds shutdownGrace.
+const flushWait = shutdownGrace + time.Second
+
+// A LaggingFeed is a [Feed] that has samples after Newest, and may get more for that time. A flush sends these samples
+// early. It leaves the mark, so that later ones are not lost. The feed must omit what was delivered from later reads.
+type LaggingFeed interface {
+	Feed
+	// BeginEarly starts such a batch, and returns a time that none of the samples exceeds.
+	BeginEarly() (to int64)
+	// EndEarly ends the batch. delivered reports whether the store has responded to all samples of a group.
+	EndEarly(delivered func(group model.PodRef) bool)
+}
+
+// Flush sends all that the sender and its followers have, at once and without the limit of the rate. It is for a process
+// that is about to stop. It waits for an unavailable store until ctx is done, and then returns within a few seconds.
+// Run must have returned, and may be called again afterwards.
+func (s *Sender) Flush(ctx context.Context) error {
+	if s.invalid != nil {
+		return nil
+	}
+	result := make(chan error, 1)
+	go func() {
+		senders := append([]*Sender{s}, s.followers...)
+		errs := make([]error, len(senders))
+		var flushing sync.WaitGroup
+		for i, sender := range senders {
+			flushing.Go(func() { errs[i] = sender.exclusively(ctx, sender.flushOwn) })
+		}
+		flushing.Wait()
+		result <- cmp.Or(errs...)
+	}()
+	limit, stop := withGrace(ctx, flushWait)
+	defer stop()
+	select {
+	case err := <-result:
+		return err
+	case <-limit.Done():
+		return ctx.Err()
+	}
+}
+
+// CatchUp sends the samples up to the feed's Newest, at once and without the limit of the rate. It waits for an
+// unavailable store until ctx is done. It omits followers. Run must not be running.
+func (s *Sender) CatchUp(ctx context.Context) error {
+	if s.invalid != nil {
+		return s.invalid
+	}
+	return s.exclusively(ctx, s.catchUp)
+}
+
+func (s *Sender) catchUp(ctx context.Context) error {
+	for {
+		sent, err := s.step(ctx)
+		if ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+		s.recordAttempt(ctx, err)
+		if err != nil || sent == 0 {
+			return err
+		}
+	}
+}
+
+// flushOwn is Flush without followers.
+func (s *Sender) flushOwn(ctx context.Context) error {
+	if err := s.catchUp(ctx); err != nil {
+		return err // Stores would reject the backlog after newer samples.
+	}
+	feed, lags := s.feed.(LaggingFeed)
+	if !lags || !s.started || s.relieved() {
+		return nil
+	}
+	return s.sendEarly(ctx, feed)
+}
+
+// sendEarly sends the samples after the mark as one batch, and leaves the mark as it is.
+func (s *Sender) sendEarly(ctx context.Context, feed LaggingFeed) error {
+	s.save()
+	mark := s.mark
+	s.early = true
+	s.mark = Mark{Store: s.id, Sent: mark.Sent, To: feed.BeginEarly()}
+	_, err := s.sendInAnyVersion(ctx)
+	after := s.mark.After
+	s.mark = mark
+	s.early = false
+	feed.EndEarly(func(group model.PodRef) bool {
+		isBeforeFailure := after != nil && group.Compare(*after) <= 0
+		return err == nil || isBeforeFailure
+	})
+	if !errors.Is(err, context.Canceled) {
+		s.recordAttempt(ctx, err)
+	}
+	return err
+}

@@ -90,6 +90,8 @@ func overlay(t *testing.T, components string, lines ...string) string {
 	return dir
 }
 
+const longHistory = "remoteWrite: {secret: rollcall-remote-write, allSources: true, kubePrometheusLabels: true, export: {enabled: true}}"
+
 // switches are the values that do what a component does, by its name; "" is manifests/base.
 var switches = map[string]string{
 	"":                     "",
@@ -109,6 +111,8 @@ var switches = map[string]string{
 	"grafana":              "grafana: {enabled: true}",
 	"discovery":            "discovery: true",
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
+	"long-history":         longHistory,
+	"long-history-sql":     longHistory + "\ndatabase: {secret: rollcall-database}",
 	"no-states":            "states: {enabled: false}",
 	"agentless":            "agentless: {enabled: true}",
 	"scrape":               "scrape: {enabled: true}",
@@ -249,7 +253,7 @@ alerts:
   labels: {cluster: prod}
   externalURL: https://rollcall.example.com
 database: {secret: my-database, dashboard: true}
-remoteWrite: {secret: my-store}
+remoteWrite: {secret: my-store, allSources: true, kubePrometheusLabels: true, export: {enabled: true, rules: all, teamRules: true}}
 grafana: {enabled: true, namespace: graphs}
 discovery: true
 `

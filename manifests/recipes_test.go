@@ -8,7 +8,7 @@ import (
 )
 
 // recipes are the values of our chart in the directory recipes. The cluster tests install the first three.
-var recipes = []string{"values-beside.yaml", "values-replace.yaml", "values-small.yaml", "values-large.yaml"}
+var recipes = []string{"values-beside.yaml", "values-replace.yaml", "values-small.yaml", "values-large.yaml", "long-history-values.yaml"}
 
 func readRecipe(t *testing.T, name string) string {
 	t.Helper()

@@ -453,6 +453,21 @@ remoteWrite: &remoteWrite
   # A Secret with REMOTE_WRITE_URL and, optionally, credentials and limits for backfill, see
   # docs/remote-write.md. Default: none
   secret: ""
+  # Also send the sources proc and host, whatever REMOTE_WRITE_SOURCES says. Leave it off if the store gets
+  # node_exporter's series.
+  allSources: false
+  # Add the labels that the dashboards and rules of kube-prometheus-stack select to the agents' series, also
+  # where a Prometheus scrapes them. This starts a new set of series.
+  kubePrometheusLabels: false
+  export:
+    # One aggregator also sends kube_*, ALERTS, up and recorded series, with the same Secret. First turn off
+    # a kube-state-metrics whose series reach the store. See docs/long-history.md.
+    enabled: false
+    # The built-in and trusted recording rules to export: all, none, or dashboards for those that the
+    # dashboards of kube-prometheus-stack read.
+    rules: dashboards
+    # Also export the recording rules of namespaces that are not trusted.
+    teamRules: false
 
 # A data source and dashboards for Grafana, see docs/grafana.md, in ConfigMaps with the labels
 # grafana_datasource and grafana_dashboard.

@@ -40,6 +40,7 @@ lacked are missing too, so templates must accept nil for every key.
 {{- range list "agentless" "scrape" "customMetrics" "externalMetrics" "ingress" "httpRoute" }}
   {{- $_ := set $.Values . (get $.Values . | default dict) }}
 {{- end }}
+{{- $_ := set .Values.remoteWrite "export" (.Values.remoteWrite.export | default dict) }}
 {{- range $section := list .Values.customMetrics .Values.externalMetrics }}
   {{- $_ := set $section "apiService" ($section.apiService | default dict) }}
   {{- if kindIs "invalid" $section.apiService.create }}

@@ -147,6 +147,12 @@ spec:
         {{- if .Values.kubelet.insecureTLS }}
         - --kubelet-insecure-tls
         {{- end }}
+        {{- if .Values.remoteWrite.allSources }}
+        - --remote-write-sources=proc,host,cadvisor,kubelet,scrape
+        {{- end }}
+        {{- if .Values.remoteWrite.kubePrometheusLabels }}
+        - --kube-prometheus-labels
+        {{- end }}
         {{- with .Values.agent.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -7,6 +7,8 @@
 {{- $kubeletCA := and .Values.agentless.enabled .Values.kubelet.caConfigMap }}
 {{- $scrape := .Values.scrape }}
 {{- $alerts := .Values.alerts }}
+{{- $export := .Values.remoteWrite.export }}
+{{- $exportSecret := and $export.enabled .Values.remoteWrite.secret }}
 {{- $alertmanagerHeaders := and $alerts.alertmanagers $alerts.alertmanagerHeadersSecret }}
 {{- $tlsSecret := and (include "rollcall.authenticatedPort" .) .Values.metricsApi.tlsSecret }}
 {{- $volumes := or $kubeletCA $tlsSecret $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
@@ -208,6 +210,15 @@ spec:
         - {{ print "--external-url=" . | quote }}
         {{- end }}
         {{- end }}
+        {{- if $export.enabled }}
+        - --export
+        {{- if ne ($export.rules | default "dashboards") "dashboards" }}
+        - --export-rules={{ $export.rules }}
+        {{- end }}
+        {{- if $export.teamRules }}
+        - --export-team-rules
+        {{- end }}
+        {{- end }}
         {{- with .Values.aggregator.requestTimeout }}
         - --request-timeout={{ . }}
         {{- end }}
@@ -234,10 +245,18 @@ spec:
         {{- with .Values.aggregator.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- with .Values.database.secret }}
+        {{- if or .Values.database.secret $exportSecret }}
         envFrom:
+        {{- end }}
+        {{- with .Values.database.secret }}
         - secretRef:
             name: {{ . }}
+        {{- end }}
+        {{- with $exportSecret }}
+        # Optional, so that aggregators also start without the Secret.
+        - secretRef:
+            name: {{ quote . }}
+            optional: true
         {{- end }}
         ports:
         - name: http

@@ -1,0 +1,19 @@
+# The components long-history and sql together. Do not list those two, because each would replace the
+# other's Secret in the aggregators' environment.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+components:
+- ../long-history
+
+patches:
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/envFrom/0
+      value:
+        secretRef:
+          name: rollcall-database

@@ -1,0 +1,37 @@
+# Agents send all their sources to the store in the Secret rollcall-remote-write, with the labels that
+# the dashboards of kube-prometheus-stack select. One aggregator sends states, alerts and recorded
+# series. See docs/long-history.md.
+#
+# It includes remote-write. For all dashboards, also add node-host, kubelet-metrics and scrape.
+# In place of both sql and this component, use long-history-sql.
+#
+# Aggregators connect to the store, and keep their position in one more ConfigMap.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+components:
+- ../remote-write
+
+resources:
+- state.yaml
+
+patches:
+- target:
+    group: apps
+    kind: DaemonSet
+    name: rollcall-agent
+  path: agent.yaml
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --export
+    - op: add
+      path: /spec/template/spec/containers/0/envFrom
+      value:
+      - secretRef:
+          name: rollcall-remote-write
+          optional: true

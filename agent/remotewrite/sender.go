@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
 	"slices"
 	"time"
 
@@ -34,6 +35,8 @@ type Agent struct {
 	// Agents returns the number of agents that share the backfill rate, or 0 while that is
 	// unknown. If it is nil, this agent is the only one.
 	Agents func() int
+	// Transport replaces the network in a simulated fleet.
+	Transport http.RoundTripper
 
 	// adjust lets a test change the options of the summary's sender and of each follower.
 	adjust func(*remotewrite.Options)
@@ -90,6 +93,7 @@ func (s *Sender) complete(o remotewrite.Options) remotewrite.Options {
 	o.StaleAfter = time.Duration(staleAfter(s.agent.Resolution)) * time.Second
 	o.Senders = s.agent.Agents
 	o.Relieved = s.agent.Relieved
+	o.Transport = s.agent.Transport
 	o.StoragePage = "/debug/ring"
 	if s.agent.adjust != nil {
 		s.agent.adjust(&o)

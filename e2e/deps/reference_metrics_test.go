@@ -30,8 +30,9 @@ func TestReferenceMetrics(t *testing.T) {
 	for _, part := range [][2]string{{"pkg", "Agents and aggregators"}, {"agent", "Agents"}, {"aggregator", "Aggregators"}} {
 		rows := map[string]string{}
 		walk(t, part[0], ".go", func(path string) {
-			// The journal's series exist only in PromQL.
-			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "promql/journal/journal.go") {
+			// The journal's series exist only in PromQL, and the export's only in the store.
+			isNotScraped := strings.HasSuffix(path, "promql/journal/journal.go") || strings.HasSuffix(path, "sink/export/feed.go")
+			if strings.HasSuffix(path, "_test.go") || isNotScraped {
 				return
 			}
 			if text := readText(t, path); strings.Contains(text, `"rollcall_`) || strings.Contains(text, "gauge(") {

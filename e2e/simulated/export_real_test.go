@@ -59,7 +59,7 @@ var storePanels = []storePanel{
 }
 
 // The seconds of the story of [runExportingCluster].
-const firstCompared, drained, nodeRemoved, lastCompared = 480, 1625, 1685, 2160
+const firstCompared, drained, nodeRemoved, lastCompared = 480, 1640, 1700, 2160
 
 // runExportingCluster lets a cluster write to a real store through a killed aggregator, an outage of the store and a drained
 // node. It returns the cluster's own results by query, and the time at which it has begun.

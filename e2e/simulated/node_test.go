@@ -95,7 +95,9 @@ type agent struct {
 	stop     context.CancelFunc
 	// stopSampling returns when the sampler and the collector have stopped.
 	stopSampling func()
-	running      sync.WaitGroup
+	// flush ends remote write with a flush.
+	flush   func()
+	running sync.WaitGroup
 }
 
 // start starts the node's agent. A slot without a sample is sampled at once.
@@ -161,6 +163,7 @@ func (n *node) start() {
 		collecting.Wait()
 	})
 	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, secure)) })
+	n.startRemoteWrite(ctx, a)
 	n.agent = a
 	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began.Add(n.ahead()), Capabilities: n.capabilities()}, a.listener)
 	synctest.Wait() // what it does at once is done
@@ -248,6 +251,7 @@ func (n *node) terminate() {
 		n.fleet.network.announceStop(n.name)
 		n.holder.AwaitRelease(ctx)
 		n.stopSampling()
+		n.flush()
 		n.holder.Finish(ctx)
 	}
 	n.kill()

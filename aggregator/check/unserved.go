@@ -42,5 +42,5 @@ func warnOfUnserved(ctx context.Context, api *client.Client, c client.Coverage, 
 	if total > len(named) {
 		fmt.Fprintf(out, "  and %d more\n", total-len(named))
 	}
-	fmt.Fprintln(out, "Add the component agentless (chart value agentless.enabled). If it is on, raise --agentless-max-nodes.")
+	fmt.Fprintln(out, "Set the Helm value agentless.enabled. If it is on, raise --agentless-max-nodes.")
 }

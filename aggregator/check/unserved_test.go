@@ -22,7 +22,7 @@ func TestUnserved(t *testing.T) {
 	}{
 		"all are served":         {answers{served}, ""},
 		"no pods on those nodes": {answers{listed + "}}", onNone + "}"}, ""},
-		"pods on one of them":    {answers{listed + "}}", onWin}, "metrics-server:\n  win: Windows\nAdd the component agentless"},
+		"pods on one of them":    {answers{listed + "}}", onWin}, "metrics-server:\n  win: Windows\nSet the Helm value agentless.enabled"},
 		"pods are not watched":   {answers{listed + "}}", `{"data":{"result":[]}}`}, "any pods on 2 unsupported nodes get no metrics"},
 		"pods are incomplete":    {answers{listed + "}}", onNone + `,"warnings":["no states"]}`}, "any pods on 2"},
 		"the query fails":        {answers{listed + "}}", ""}, "any pods on 2"},

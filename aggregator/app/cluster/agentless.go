@@ -90,7 +90,7 @@ type agentlessNodes interface {
 func (f *agentlessFlags) config(of agentlessNodes, accounts tokenCreator) *direct.Config {
 	var token kubelet.TokenSource
 	if f.account != "" {
-		token = newAccountToken(accounts, f.account, "agentless", tokenLifetime).get
+		token = newAccountToken(accounts, f.account, "agentless.enabled", tokenLifetime).get
 	}
 	return &direct.Config{
 		Nodes: of.Agentless, Retention: f.retention, MaxNodes: f.maxNodes,

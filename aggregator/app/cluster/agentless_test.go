@@ -81,7 +81,7 @@ func TestKubeletFollowsItsNode(t *testing.T) {
 func TestAccountToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		accounts := &fakeAccounts{}
-		token, down := newAccountToken(accounts, "reader", "agentless", tokenLifetime), errors.New("down")
+		token, down := newAccountToken(accounts, "reader", "agentless.enabled", tokenLifetime), errors.New("down")
 		for _, step := range []struct {
 			name     string
 			after    time.Duration
@@ -114,8 +114,8 @@ func TestAccountTokenAdvisesItsComponentOnlyIfRefused(t *testing.T) {
 		apierrors.NewNotFound(account, "reader"):                          true,
 		errors.New("connection refused"):                                  false,
 	} {
-		_, err := newAccountToken(&fakeAccounts{err: cause}, "reader", "agentless", tokenLifetime).get(t.Context())
-		if !errors.Is(err, cause) || strings.Contains(err.Error(), "component agentless") != advises {
+		_, err := newAccountToken(&fakeAccounts{err: cause}, "reader", "agentless.enabled", tokenLifetime).get(t.Context())
+		if !errors.Is(err, cause) || strings.Contains(err.Error(), "Helm value agentless.enabled") != advises {
 			t.Errorf("after %v: got %v", cause, err)
 		}
 	}

@@ -32,7 +32,7 @@ func (c *connection) connectScraping(result *app.Connection) *monitors.PodStore 
 	keys := monitors.Keys{Client: c.kube.CoreV1(), Home: c.flags.namespace, OwnSecrets: []string{authority.AuthoritySecret, authority.GossipSecret}}
 	c.scraping = []func(context.Context){watches.Run, routeWatches.Run, func(ctx context.Context) { d.Run(ctx, keys.Read) }}
 
-	token := newAccountToken(c.kube.CoreV1().ServiceAccounts(c.flags.namespace), c.flags.scrapeAccount, "scrape", scrapeTokenLifetime)
+	token := newAccountToken(c.kube.CoreV1().ServiceAccounts(c.flags.namespace), c.flags.scrapeAccount, "scrape.enabled", scrapeTokenLifetime)
 	c.discovery = d
 	result.Discovery = d
 	result.Serving = index

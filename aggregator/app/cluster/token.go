@@ -28,8 +28,8 @@ type tokenCreator interface {
 type accountToken struct {
 	accounts tokenCreator
 	name     string
-	// component is the part of the manifests that creates the account.
-	component string
+	// helmValue is the value of the chart that creates the account.
+	helmValue string
 	// lifetime is that of a token, which is renewed after half of it.
 	lifetime time.Duration
 
@@ -39,8 +39,8 @@ type accountToken struct {
 	renew, expires time.Time
 }
 
-func newAccountToken(accounts tokenCreator, name, component string, lifetime time.Duration) *accountToken {
-	return &accountToken{accounts: accounts, name: name, component: component, lifetime: lifetime, turn: make(chan struct{}, 1)}
+func newAccountToken(accounts tokenCreator, name, helmValue string, lifetime time.Duration) *accountToken {
+	return &accountToken{accounts: accounts, name: name, helmValue: helmValue, lifetime: lifetime, turn: make(chan struct{}, 1)}
 }
 
 // get returns a token. If it cannot be renewed, the old one is used until it expires.
@@ -76,7 +76,7 @@ func (t *accountToken) request(ctx context.Context) {
 	if err != nil {
 		t.err = fmt.Errorf("request a token of the service account %s: %w", t.name, err)
 		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
-			t.err = fmt.Errorf("%w; the component %s creates the account and grants this right", t.err, t.component)
+			t.err = fmt.Errorf("%w; the Helm value %s creates the account and grants this right", t.err, t.helmValue)
 		}
 		t.renew = time.Now().Add(tokenRetry)
 		return

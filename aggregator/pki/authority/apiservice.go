@@ -29,13 +29,13 @@ const (
 // An apiGroup is an API group that aggregators serve.
 type apiGroup struct {
 	name string
-	// component is the kustomize component that has the group's APIServices and the rights to them.
-	component string
+	// helmValue is the section of the chart's values for the group's APIServices and the rights to them.
+	helmValue string
 }
 
 // grant names the permission that an aggregator needs, for error messages.
 func (g apiGroup) grant() string {
-	return "apiservices (apiregistration.k8s.io), as the component " + g.component + " does"
+	return "apiservices (apiregistration.k8s.io), as the Helm value " + g.helmValue + ".enabled does"
 }
 
 // Another controller may keep reverting our updates. They are therefore rate limited, to a

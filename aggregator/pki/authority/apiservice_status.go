@@ -91,7 +91,7 @@ func (r *apiService) status() RegistrationStatus {
 	case o == nil:
 		s.Summary = "The API server does not serve this version of " + r.group.name + ": there is no APIService " + r.name + "."
 		if !r.optional {
-			s.Summary += " The component " + r.group.component + " has one."
+			s.Summary += " The Helm value " + r.group.helmValue + ".apiService.create registers one."
 		}
 		return s
 	}

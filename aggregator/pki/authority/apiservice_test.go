@@ -381,7 +381,7 @@ func TestRegistrationTrouble(t *testing.T) {
 			s.refuse = apierrors.NewForbidden(schema.GroupResource{Resource: "apiservices"}, s.name, errors.New("no"))
 		})
 		s.change(rollcall)
-		problem("update on apiservices (apiregistration.k8s.io), as the component metrics-api does")
+		problem("update on apiservices (apiregistration.k8s.io), as the Helm value metricsApi.enabled does")
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if n := strings.Count(logged.String(), "WARN"); n < 9 || n > 12 {

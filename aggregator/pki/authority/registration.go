@@ -70,18 +70,18 @@ func NewRegistration(cfg RegistrationConfig, keeper *Keeper, metrics *watcher.Me
 	impact := func() string {
 		return "if this namespace is deleted, the aggregators' APIServices have to be deleted by hand"
 	}
-	resource := apiGroup{name: "metrics.k8s.io", component: "metrics-api"}
+	resource := apiGroup{name: "metrics.k8s.io", helmValue: "metricsApi"}
 	r := &Registration{
 		resource:  []*apiService{named(apiServiceV1beta1, resource, false), named(apiServiceV1, resource, true)},
 		cfg:       cfg,
 		namespace: watcher.New("namespaces", impact, log, metrics),
 	}
 	if cfg.Custom {
-		custom := apiGroup{name: "custom.metrics.k8s.io", component: "custom-metrics"}
+		custom := apiGroup{name: "custom.metrics.k8s.io", helmValue: "customMetrics"}
 		r.custom = []*apiService{named(apiServiceCustomV1beta1, custom, false), named(apiServiceCustomV1beta2, custom, false)}
 	}
 	if cfg.External {
-		external := apiGroup{name: "external.metrics.k8s.io", component: "external-metrics"}
+		external := apiGroup{name: "external.metrics.k8s.io", helmValue: "externalMetrics"}
 		r.external = []*apiService{named(apiServiceExternalV1beta1, external, false)}
 	}
 	return r

@@ -147,7 +147,7 @@ func TestRegistrationOfCustomMetrics(t *testing.T) {
 				t.Errorf("got %q, want %q in it", got, want)
 			}
 		}
-		check(r.Status().CustomV1beta2.Summary, "of custom.metrics.k8s.io: there is no APIService v1beta2.custom.metrics.k8s.io. The component custom-metrics")
+		check(r.Status().CustomV1beta2.Summary, "of custom.metrics.k8s.io: there is no APIService v1beta2.custom.metrics.k8s.io. The Helm value customMetrics.apiService.create")
 
 		s.v1beta1.change(metricsServer)
 		s.customV1beta1.change(prometheusAdapter)
@@ -176,8 +176,8 @@ func TestRegistrationOfCustomMetricsWithoutRights(t *testing.T) {
 		s.customV1beta2.denied = true
 		r := registeredIn(t, newNamespaces(t), s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
 		problems := r.Status().Problems
-		if len(problems) != 1 || !strings.Contains(problems[0], "the component custom-metrics") {
-			t.Errorf("problems %q, want one that names the component", problems)
+		if len(problems) != 1 || !strings.Contains(problems[0], "the Helm value customMetrics.enabled") {
+			t.Errorf("problems %q, want one that names the Helm value", problems)
 		}
 	})
 }
@@ -200,7 +200,7 @@ func TestRegistrationOfExternalMetrics(t *testing.T) {
 				t.Errorf("got %q with the problems %q, want %q in it", got.ExternalV1beta1.Summary, got.Problems, want)
 			}
 		}
-		check("there is no APIService v1beta1.external.metrics.k8s.io. The component external-metrics")
+		check("there is no APIService v1beta1.external.metrics.k8s.io. The Helm value externalMetrics.apiService.create")
 		if got := r.Status().CustomV1beta1; got != nil {
 			t.Errorf("custom metrics have the status %+v", got)
 		}
@@ -223,8 +223,8 @@ func TestRegistrationOfExternalMetricsWithoutRights(t *testing.T) {
 		s.external.denied = true
 		r := registeredIn(t, newNamespaces(t), s, looked(t, newStore(), "aggregator-1"), slog.New(slog.DiscardHandler))
 		problems := r.Status().Problems
-		if len(problems) != 1 || !strings.Contains(problems[0], "the component external-metrics") {
-			t.Errorf("problems %q, want one that names the component", problems)
+		if len(problems) != 1 || !strings.Contains(problems[0], "the Helm value externalMetrics.enabled") {
+			t.Errorf("problems %q, want one that names the Helm value", problems)
 		}
 	})
 }

@@ -97,7 +97,7 @@ func testDeadNode(b *tab, s *story) {
 func testProblems(b *tab, s *story) {
 	u := visit(b, s.page)
 	await(b, `document.querySelector("main .overview").nextElementSibling.id`, "problems")
-	await(b, text("#problems h2")+`.startsWith("10 problems now")`, true)
+	await(b, text("#problems h2")+`.startsWith("12 problems now")`, true)
 	b.showProblemDetails()
 	for name, kind := range map[string]string{"crash_loop": "crash_loop", "leak": "oom_kill", "pending": "pending", "near_limit": "near_memory_limit"} {
 		i := s.incident(name)
@@ -128,15 +128,22 @@ func testAlerts(b *tab, s *story) {
 	b.shows("#alert-history", "fired in this time range", "to now")
 	b.pictures("alerts")
 
-	// The demo's aggregator has just started, so it has no record of the night.
 	died := s.incident("node_died")
-	u = visit(b, s.page+"/#/node/"+died.Node+died.around())
-	b.shows("#alert-history", "The record of past alerts is incomplete")
-	u.click("#alert-history button", "Replay")
-	u.find("#alert-history li", "NodeNotReady")
+	night := "/#/node/" + died.Node + died.around()
+	u = visit(b, s.page+night)
+	b.shows("#alert-history", "fired in this time range", "NodeNotReady")
+	await(b, text("#alert-history")+`.includes("incomplete")`, false)
 	b.pictures("alert-history")
 	u.follow("#alert-history a", "NodeNotReady")
 	b.shows("#evidence .legend", "unknown")
+
+	// Without a record, the page offers to replay the rules.
+	u = visit(b, s.replacing(`"enabled":true`, `"enabled":false`)+night)
+	defer b.open("about:blank")
+	b.shows("#alert-history", "Alerts are off")
+	u.click("#alert-history button", "Replay")
+	u.find("#alert-history h2", "would have fired")
+	b.shows("#alert-history", "NodeNotReady")
 }
 
 func testThrottled(b *tab, s *story) {

@@ -99,9 +99,12 @@ func waitingText(f *apiv1.Fit, isCluster bool) (sentences []string) {
 	case n > 0:
 		sentences = append(sentences, fmt.Sprintf("No node of the group has room for %s, which may be meant for other nodes.", obs.Count(n, "pending pod")))
 	}
-	if n := f.Pending - f.PendingWithoutRoom; n > 0 && isCluster {
+	switch n := f.Pending - f.PendingWithoutRoom; {
+	case n > 0 && isCluster:
 		sentences = append(sentences, fmt.Sprintf("The scheduler cannot place %s although some node has room: "+
 			"taints, affinities or volumes may allow only nodes that are full.", obs.Count(n, "pending pod")))
+	case n > 0: // The pod may wait for a GPU of this very group, so its verdict must not stand alone.
+		sentences = append(sentences, fmt.Sprintf("The group has enough CPU and memory for %s that the scheduler cannot place.", obs.Count(n, "pending pod")))
 	}
 	if f.Stranded > 0 {
 		sentences = append(sentences, fmt.Sprintf("The other nodes have no room for %s on nodes that are not ready.", obs.Count(f.Stranded, "pod")))

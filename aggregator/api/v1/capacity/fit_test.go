@@ -144,6 +144,9 @@ func TestGroupsAreJudgedApart(t *testing.T) {
 			t.Errorf("%s: got %s: %s", name, got.Verdict, got.Text)
 		}
 	}
+	if got := s.fit(groups["roomy"], false).Text; !strings.Contains(got, "1 pending pod that the scheduler cannot place") {
+		t.Errorf("a group with room omits the pending pod: %s", got)
+	}
 	if got := s.labels(); !slices.Equal(got, []string{"pool"}) {
 		t.Errorf("the offered labels are %q", got)
 	}

@@ -32,7 +32,8 @@ func testCapacity(b *tab, s *story) {
 	b.open(s.tenants + "/#/capacity")
 	await(b, heading, "Sign in")
 	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
-	b.shows("main", "needs the right to see nodes", "the pods of 1 namespace")
+	u.find("#capacity-hours", "the pods of 1 namespace")
+	b.shows("main", "needs the right to see nodes")
 	if shown := eval[string](b, text("main")); strings.Contains(shown, "kube-system") || strings.Contains(shown, "node-") {
 		b.t.Errorf("a tenant of shop sees:\n%s", shown)
 	}

@@ -76,6 +76,9 @@ func testCSV(b *tab, s *story) {
 		{view: "/#/alerts/" + full.Namespace + "?range=6h", subject: "past alerts", command: "alerts --since 6h -n " + full.Namespace},
 		{view: "/#/alerts/" + full.Namespace, subject: "alerts", command: "alerts -n " + full.Namespace, changing: []string{"value", "detail"}},
 		{view: "/#/ns/" + full.Namespace, subject: "problems", command: "problems -n " + full.Namespace, changing: []string{"detail", "since"}},
+		{view: "/#/health/media", subject: "workloads", command: "health -n media"},
+		{view: "/#/capacity?nodeLabel=pool&" + period, subject: "groups of nodes", command: "capacity --node-label pool" + at},
+		{view: "/#/capacity?namespaceLabel=team&" + period, subject: "namespaces", command: "capacity --namespace-label team" + at},
 		{view: "/#/targets", subject: "targets", command: "targets -A", changing: []string{"scraped", "seconds", "series"}},
 		{view: "/#/query?q=kube_node_info&" + period, subject: "series", command: "query kube_node_info" + at + " --step 2m"},
 	} {

@@ -123,12 +123,14 @@ func testWaste(b *tab, s *story) {
 	died := s.incident("node_died")
 	u := visit(b, s.page+"/#/"+died.around())
 	u.follow("#views a", "Workloads")
+	u.follow("main nav a", "Right-sizing")
 	b.shows("#ranges [aria-current]", "24h")
 	b.shows("#sum", "Pods request", "of the nodes' 15.7 cores", "is unused")
 	b.shows("#namespaces tbody tr", "shop")
 	b.shows("#containers tbody tr", "recommender", "over-provisioned")
 	u.follow("#containers a", "recommender")
 	await(b, text("#recommendation pre")+`.includes("limits")`, false)
+	u = &user{tab: b} // The task is done, and the limits are another.
 	u.click("#recommendation input", "")
 	await(b, text("#recommendation pre")+`.includes("limits")`, true)
 

@@ -31,7 +31,7 @@ const (
 
 func testUnknownGrowth(b *tab, s *story) {
 	u := visit(b, s.page+"/#/targets?range=15m")
-	u.find("#coverage", "5 of 6 targets up")
+	u.find("#coverage", targetsUp)
 	b.rewriteQueries(dropPast)
 	u.follow("#usage a", "shop")
 	b.shows("#grown tbody tr", "no data", "unknown")
@@ -41,7 +41,7 @@ func testUnknownGrowth(b *tab, s *story) {
 func testGrowthByApplication(b *tab, s *story) {
 	rollout := s.incident("rollout")
 	u := visit(b, s.page+"/#/targets?range=15m")
-	u.find("#coverage", "5 of 6 targets up")
+	u.find("#coverage", targetsUp)
 	b.rewriteQueries(appPerPod)
 	b.rewriteQueries(shrinkPast)
 	u.follow("#usage a", "shop")
@@ -58,7 +58,7 @@ func testGrowthByApplication(b *tab, s *story) {
 
 func testGrowthInSmallerTarget(b *tab, s *story) {
 	u := visit(b, s.page+"/#/targets?range=15m")
-	u.find("#coverage", "5 of 6 targets up")
+	u.find("#coverage", targetsUp)
 	b.rewriteQueries(shrinkPast)
 	b.rewriteQueries(steadyLargest)
 	u.follow("#usage a", "shop")

@@ -6,10 +6,13 @@ import (
 	"time"
 )
 
+// targetsUp is the status of the demo's targets after their first scrapes.
+const targetsUp = "6 of 7 targets up"
+
 func testTargets(b *tab, s *story) {
 	down, rollout := s.incident("crash_loop"), s.incident("rollout")
 	// The first scrapes take up to a slot.
-	const scraped = "5 of 6 targets up, 2 monitors with a problem"
+	const scraped = targetsUp + ", 2 monitors with a problem"
 	u := visit(b, s.page)
 	u.follow("#views a", "Targets")
 	await(b, text("#coverage"), scraped)
@@ -65,7 +68,7 @@ func testTargets(b *tab, s *story) {
 
 func testSeriesUsage(b *tab, s *story) {
 	u := visit(b, s.page+"/#/targets")
-	u.find("#coverage", "5 of 6 targets up")
+	u.find("#coverage", targetsUp)
 	u.follow("#grown nav a", "15m")
 	b.shows("#usage", "shop", "of 45,000", "node-", "Its fullest node", "without 1 target that is not up")
 	b.shows("#grown", "No growth was found")

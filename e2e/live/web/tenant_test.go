@@ -55,7 +55,7 @@ func testTenant(b *tab, f *fleet) {
 	if csv := eval[string](b, `csv`); !strings.HasPrefix(csv, "namespace,") || !strings.Contains(csv, "\nshop,") || strings.Contains(csv, "\nbatch,") {
 		b.t.Errorf("the file has %.300s", csv)
 	}
-	b.open(f.tenants + "/#/health")
+	visit(b, f.tenants+"/#/health")
 	b.shows("#health", "in shop")
 	if shown := eval[string](b, text("main")); strings.Contains(shown, "batch") || strings.Contains(shown, "may not see nodes") {
 		b.t.Errorf("a tenant of shop sees %s", shown)

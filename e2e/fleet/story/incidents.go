@@ -114,13 +114,16 @@ func (s *Story) addNightlyJob() {
 	}
 }
 
+// crashLoopAge is the time since the first crash. With it, the container has just failed again when the demo starts.
+const crashLoopAge = 93*minute + slot
+
 // addCrashLoop adds a container that has begun to fail soon after each start.
 func (s *Story) addCrashLoop() {
 	const maxBackoff, runs = 5 * minute, 2 * slot
 	p := s.deploy(state.KindDeployment, "shop", "mailer", []int{3},
 		template{"mailer", "v1.3.7", size{0.05, 128 * mi}, size{0, 256 * mi}, steady(0.02, 85*mi)}).pods[0]
 	p.workload.serve(handler{path: "/send", perSecond: 2, failing: 0.001, median: 0.1})
-	c, first := p.containers[0], s.Now-93*minute-slot // It has just failed again when the demo starts.
+	c, first := p.containers[0], s.Now-crashLoopAge
 	var times []int64
 	for at, wait := first, int64(slot); at < s.Now+horizon; at, wait = at+wait+runs, min(2*wait, maxBackoff) {
 		c.exit(at, "Error", 1)

@@ -10,10 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -96,6 +98,35 @@ func workloadState(w *client.Workload, current *apiv1.WorkloadHealth, now time.T
 		lines = append(lines, table{title: title, command: current.Undo})
 	}
 	return lines
+}
+
+// unlistedVerdict returns the verdict on a rollout without the sentences that a current problem has. current may be nil.
+func unlistedVerdict(verdict string, current *apiv1.WorkloadHealth) string {
+	if current == nil {
+		return verdict
+	}
+	sentences := strings.Split(verdict, ". ")
+	for _, p := range current.Problems {
+		listed := strings.Split(p.Detail, ". ")
+		if p.Type != problems.BadRollout || wording(listed[0]) != wording(sentences[0]) {
+			continue
+		}
+		sentences = slices.DeleteFunc(sentences, func(sentence string) bool {
+			return slices.ContainsFunc(listed, func(other string) bool { return wording(other) == wording(sentence) })
+		})
+		break
+	}
+	return strings.Join(sentences, ". ")
+}
+
+// wording returns a sentence without its figures, which differ between two computations.
+func wording(sentence string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsDigit(r) || r == '.' {
+			return -1
+		}
+		return r
+	}, sentence)
 }
 
 func autoscalerSentences(all []health.Autoscaler) (sentences []string) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -37,6 +39,21 @@ func healthServer(t *testing.T) string {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+func TestVerdictAppearsOnce(t *testing.T) {
+	const usage = "Compared with the previous revision, a pod uses more CPU."
+	const verdict = "The rollout raised errors. The error ratio went from 0.20 % to 4.0 %. " + usage
+	for detail, want := range map[string]string{
+		"The rollout raised errors. The error ratio went from 0.21 % to 3.9 %.":                                      usage,
+		"The rollout raised errors. The error ratio went from 0.20 % to 4.0 %. Most of the new errors are at /cart.": usage,
+		"The rollout raised latency. The error ratio went from 0.20 % to 4.0 %.":                                     verdict,
+	} {
+		current := &apiv1.WorkloadHealth{Problems: []problems.Problem{{Type: problems.BadRollout, Detail: detail}}}
+		if got := unlistedVerdict(verdict, current); got != want {
+			t.Errorf("beside %q: got %q, want %q", detail, got, want)
+		}
+	}
 }
 
 func TestHealth(t *testing.T) {

@@ -154,7 +154,7 @@ func (r *revisions) tables() []table {
 			[]string{c.Name, "cpu", millicores(c.Requests.CPU), millicores(to.Requests.CPU), millicores(c.Limits.CPU), millicores(to.Limits.CPU), "-"},
 			[]string{c.Name, "memory", mebibytes(c.Requests.Memory), mebibytes(to.Requests.Memory), mebibytes(c.Limits.Memory), mebibytes(to.Limits.Memory), strconv.Itoa(c.OOMKills)})
 	}
-	return append(workloadState(&w, r.Health, r.now), past, revisionTraffic(w), table{title: strings.Join(w.TrafficNotes, " ")}, table{title: w.Verdict}, advice)
+	return append(workloadState(&w, r.Health, r.now), past, revisionTraffic(w), table{title: strings.Join(w.TrafficNotes, " ")}, table{title: unlistedVerdict(w.Verdict, r.Health)}, advice)
 }
 
 func revisionName(v client.Revision) string {

@@ -18,7 +18,7 @@ import (
 var othersFlags = map[string][]string{
 	"kubectl": {
 		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "patch-file", "previous", "raw", "replicas", "server",
-		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
+		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "to-revision", "type",
 		"resource", "resource-name", "role", "verb",
 	},
 	"MariaDB and MySQL": {

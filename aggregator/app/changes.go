@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/export"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -26,6 +27,9 @@ type changes struct {
 
 func (a *Aggregator) newRecorder(cfg *Config) *changelog.Recorder {
 	c := changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces, Budget: cfg.StateBudget, Linger: alertLookback(cfg.Resolution), Log: a.log}
+	if cfg.Export.Enabled {
+		c.Linger = max(c.Linger, export.Lookback(cfg.Resolution))
+	}
 	if c.Budget == 0 {
 		c.MaxBudget = changelog.MaxBudget(debug.SetMemoryLimit(-1))
 	}

@@ -112,11 +112,8 @@ func (q *querier) eachState(ctx context.Context, op *kubemetrics.Select, p perio
 	if err != nil {
 		return err
 	}
-	var b labels.ScratchBuilder
-	found := collector.Series()
-	slices.SortFunc(found, func(a, b kubemetrics.Series) int { return compareLabels(a.Labels, b.Labels) }) // Nodes respond in any order.
-	for _, s := range found {
-		if err := cmp.Or(ctx.Err(), each(labelsOfState(&b, s.Labels), s.Spans)); err != nil {
+	for _, s := range sortedStates(collector.Series()) {
+		if err := cmp.Or(ctx.Err(), each(s.labels, s.spans)); err != nil {
 			return err
 		}
 	}
@@ -140,8 +137,21 @@ func labelsOfState(b *labels.ScratchBuilder, pairs state.Labels) labels.Labels {
 	return b.Labels()
 }
 
-func compareLabels(a, b state.Labels) int {
-	return slices.CompareFunc(a, b, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
+// A stateSeries is a [kubemetrics.Series] with the labels of PromQL.
+type stateSeries struct {
+	labels labels.Labels
+	spans  []kubemetrics.Span
+}
+
+// sortedStates returns some series in the order of their labels, because nodes respond in any order.
+func sortedStates(found []kubemetrics.Series) []stateSeries {
+	var b labels.ScratchBuilder
+	all := make([]stateSeries, len(found))
+	for i, s := range found {
+		all[i] = stateSeries{labelsOfState(&b, s.Labels), s.Spans}
+	}
+	slices.SortFunc(all, func(a, b stateSeries) int { return labels.Compare(a.labels, b.labels) })
+	return all
 }
 
 // denseMatrix is the longest range selector that has a point at every slot if it is the whole query.

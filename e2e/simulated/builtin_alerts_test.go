@@ -43,7 +43,7 @@ func TestBuiltinAlertsAndProblems(t *testing.T) {
 	wantAlerts, wantProblems := expectationsOf(t, objects)
 	wantAlerts[state.Ref{Kind: state.KindNode, Name: "sick"}] = strings.Fields(`KubeletCertificateExpiring NodeCPUSaturated NodeMemorySaturated
 		NodeDiskAlmostFull NodeDiskAlmostOutOfInodes NodeDiskFillingUp NodeDiskRunningOutOfInodes`)
-	wantAlerts[state.Ref{}] = strings.Fields(`RollcallExportBehind RollcallHistoryLost RollcallNodesMissing RollcallNotificationsFailing RollcallRulesFailing
+	wantAlerts[state.Ref{}] = strings.Fields(`RollcallHistoryLost RollcallNodesMissing RollcallNotificationsFailing RollcallRulesFailing
 		RollcallRetentionAtRisk RollcallRulesNotEvaluated RollcallRulesNotLoaded RollcallSinkFailing Watchdog`)
 	withTroubles(t, objects, func(c *churn) {
 		compareByObject(c.t, "alerts", c.matchingAlerts(), wantAlerts)
@@ -85,7 +85,7 @@ func (c *churn) matchingAlerts() namesByObject {
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
 			subjects := c.subjects(r.Expr)
-			testedElsewhere := slices.Contains(apiServerAlerts, r.Alert) || slices.Contains(certificateAlerts, r.Alert)
+			testedElsewhere := slices.Contains(slices.Concat(apiServerAlerts, certificateAlerts, exportAlerts), r.Alert)
 			if len(subjects) == 0 && testedElsewhere {
 				continue
 			}

@@ -21,6 +21,9 @@ var exportedMetrics = []string{
 	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m", "instance:node_cpu_utilisation:rate5m",
 }
 
+// exportAlerts need an export that has been behind for longer than other tests run.
+var exportAlerts = []string{"RollcallExportBehind"}
+
 // withExport is like [withScraping] at 600 s, for a fleet whose aggregators export to a store in memory. Each node
 // runs a pod of a StatefulSet, and an application.
 func withExport(t *testing.T, test func(c *churn), prepare ...func(*churn)) {

@@ -54,7 +54,7 @@ func withTroubles(t *testing.T, objects []watchertest.Object, test func(c *churn
 	})
 }
 
-// troubledFlags returns flags with two invalid sinks, an Alertmanager that is down, a rule that fails, one that
+// troubledFlags returns flags with an invalid sink, an Alertmanager that is down, a rule that fails, one that
 // lacks a metric, and a rule file that does not load.
 func troubledFlags(t *testing.T) []string {
 	dir := t.TempDir()
@@ -67,7 +67,7 @@ func troubledFlags(t *testing.T) []string {
 			t.Fatal(err)
 		}
 	}
-	return []string{"--copies=0", "--export", "--sql-host=127.0.0.1", "--sql-tls=invalid", "--alertmanager=http://127.0.0.1:9093", "--alert-rules=" + dir}
+	return []string{"--copies=0", "--sql-host=127.0.0.1", "--sql-tls=invalid", "--alertmanager=http://127.0.0.1:9093", "--alert-rules=" + dir}
 }
 
 // readObjects returns the objects of a YAML file. By default, they are a day older than the simulated clock.

@@ -27,6 +27,9 @@ type Options struct {
 	StaleAfter time.Duration
 	// MaxBatch limits the history that is read at once, to a whole number of seconds; 0 means 5 minutes.
 	MaxBatch time.Duration
+	// FullBatches makes a backfill always read MaxBatch at once. It is for a feed whose cost depends on its series rather
+	// than on their samples, and that would never catch up in short batches.
+	FullBatches bool
 	// MaxRequest is the size at which a request is sent, in bytes before compression; 0 means 256 KiB.
 	MaxRequest int
 	// Senders returns the number of senders that share the backfill rate, or 0 while that is
@@ -66,6 +69,7 @@ func newSender(cfg *Config, o Options) *Sender {
 		size:            sizeLimit{usual: cmp.Or(o.MaxRequest, maxRequest)},
 		maxBatchSeconds: int64(cmp.Or(o.MaxBatch, defaultMaxBatch) / time.Second),
 		singleSlots:     singleSlots,
+		fullBatches:     o.FullBatches,
 	}
 }
 

@@ -51,6 +51,7 @@ type Sender struct {
 	retention        time.Duration
 	staleAfter       time.Duration
 	maxBatchSeconds  int64
+	fullBatches      bool
 	isRelieved       func() bool
 	storagePage      string
 
@@ -244,6 +245,9 @@ func (s *Sender) sendInAnyVersion(ctx context.Context) (samples int, err error) 
 
 // batchEnd returns the last slot of the next batch.
 func (s *Sender) batchEnd(newest int64) int64 {
+	if s.fullBatches {
+		return min(newest, s.mark.Sent+s.maxBatchSeconds)
+	}
 	if one := s.mark.Sent + s.slotSeconds(); s.singleSlots > 0 || one >= newest {
 		s.singleSlots = max(s.singleSlots-1, 0)
 		return min(newest, one)

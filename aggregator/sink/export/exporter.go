@@ -134,7 +134,7 @@ func (e *Exporter) beginTerm(ctx context.Context) {
 	t.sender = remotewrite.NewSender(&e.cfg.Store, remotewrite.Options{
 		Name: "aggregator", UserAgent: "rollcall-aggregator/" + cmp.Or(e.env.Version, "devel"),
 		Feed: t.feed, Marks: t.marks, Metrics: e.metrics, Logger: e.log,
-		Interval: pollEvery, Retention: e.env.Evaluator.Retention(), Transport: e.cfg.Transport,
+		Interval: pollEvery, FullBatches: true, Retention: e.env.Evaluator.Retention(), Transport: e.cfg.Transport,
 	})
 	t.running.Go(func() { t.sender.Run(ctx) })
 	e.term.Store(t)

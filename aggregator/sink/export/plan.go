@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -67,7 +68,7 @@ type planner struct {
 	plan
 }
 
-// newPlan begins with the states, which the aggregator has in memory only for two minutes.
+// newPlan begins with the states, which the aggregator has in memory only for [Lookback].
 func newPlan(cfg *Config, env Env, at minutes) plan {
 	p := planner{cfg: cfg, env: env, trusted: env.Evaluator.Recordings().Trusted(), plan: plan{minutes: at, omitted: map[string]string{}}}
 	p.addStates()
@@ -160,3 +161,7 @@ func named(metrics ...string) string {
 func isOfContainers(metric string) bool {
 	return strings.HasPrefix(metric, "node_namespace_pod") || strings.HasPrefix(metric, "container_")
 }
+
+// Lookback returns the age of the oldest changes of pods that an export reads unless it is behind. If those are in memory,
+// the states need no request to a node. A large cluster takes up to a minute.
+func Lookback(resolution time.Duration) time.Duration { return delaySlots*resolution + 2*time.Minute }

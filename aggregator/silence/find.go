@@ -47,8 +47,10 @@ func (x *Index) findOn(targets []state.Ref, alertLabels, annotations labels.Labe
 	}
 	var found *Silence
 	longest := x.longestBySelection()
+	own := alertLabels.Get(labels.AlertName)
+	names := append([]string{"", own}, x.Twins[own]...)
 	for _, target := range targets {
-		for _, name := range []string{"", alertLabels.Get(labels.AlertName)} {
+		for _, name := range names {
 			for _, clusterScoped := range scopes {
 				s, ok := longest[selection{target, name, clusterScoped}]
 				if ok && !s.Expired(now) && (found == nil || s.outlasts(found)) {

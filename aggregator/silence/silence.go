@@ -1,4 +1,4 @@
-// Package silence defines the silences that hold back the direct messages of alerts.
+// Package silence defines the silences that hold back the notifications of alerts.
 //
 // A silence is an annotation of a Kubernetes object. It therefore outlasts the aggregators, and only a user who may
 // patch the object can set or end it. An [Index] holds the silences of the watched objects, and matches alerts.
@@ -47,7 +47,7 @@ type Silence struct {
 	// Object has the annotation. Its UID is empty.
 	Object state.Ref `json:"object,omitzero"`
 	Scope  Scope     `json:"scope,omitempty"`
-	// Alert is the name of the silenced alerts, or empty for all.
+	// Alert is the name of the silenced alerts, or empty for all. The silence covers their twins too.
 	Alert string `json:"alert,omitempty"`
 	// Until is zero if the silence is permanent.
 	Until  time.Time `json:"until,omitzero"`

@@ -69,3 +69,25 @@ func BuiltinTwinsOf(stack string) []string {
 	}
 	return nil
 }
+
+// TwinsOf returns the other alerts that report the same faults as a built-in alert or one of kube-prometheus-stack.
+func TwinsOf(name string) []string {
+	all := append(BuiltinTwinsOf(name), StackTwinOf(name))
+	return slices.DeleteFunc(all, func(twin string) bool { return twin == "" || twin == name })
+}
+
+// TwinsByAlert returns, for each alert, the alerts of whose [TwinsOf] it is one.
+func TwinsByAlert() map[string][]string {
+	var names []string
+	for _, twin := range Twins() {
+		names = append(append(names, twin.Stack), twin.Builtin...)
+	}
+	slices.Sort(names)
+	all := map[string][]string{}
+	for _, name := range slices.Compact(names) {
+		for _, twin := range TwinsOf(name) {
+			all[twin] = append(all[twin], name)
+		}
+	}
+	return all
+}

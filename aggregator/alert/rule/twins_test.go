@@ -3,7 +3,11 @@ package rule_test
 import (
 	"testing"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 func TestTwinsNameBuiltinAlerts(t *testing.T) {
@@ -11,6 +15,28 @@ func TestTwinsNameBuiltinAlerts(t *testing.T) {
 		cfg := rule.Config{Disabled: twin.Builtin}
 		if err := cfg.Validate(); err != nil {
 			t.Errorf("%s: %v", twin.Stack, err)
+		}
+	}
+}
+
+func TestSilenceCoversTwins(t *testing.T) {
+	index := silence.NewIndex(nil)
+	index.Twins = rule.TwinsByAlert()
+	for _, tt := range []struct {
+		silenced, alert string
+		want            bool
+	}{
+		{"ContainerCrashLooping", "KubePodCrashLooping", true},
+		{"KubePodCrashLooping", "ContainerCrashLooping", true},
+		{"KubeJobFailed", "CronJobFailing", true},
+		{"JobFailed", "CronJobFailing", false}, // They only have the same twin.
+		{"KubePodCrashLooping", "ContainerOOMKilled", false},
+	} {
+		namespace := state.Ref{Kind: state.KindNamespace, Name: "shop"}
+		index.Set(namespace, []silence.Silence{{ID: "s", Object: namespace, Alert: tt.silenced}})
+		found := index.Find(labels.FromStrings(labels.AlertName, tt.alert, "namespace", "shop"), labels.EmptyLabels())
+		if (found != nil) != tt.want {
+			t.Errorf("a silence of %s covers %s: %t", tt.silenced, tt.alert, found != nil)
 		}
 	}
 }

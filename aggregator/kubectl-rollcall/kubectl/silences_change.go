@@ -206,9 +206,9 @@ func remarksOnName(name string, groups []alerts.Group) (remarks []string) {
 	if _, exists := evaluated[name]; !exists {
 		remarks = append(remarks, fmt.Sprintf("No rule that you can see is named %s. See: kubectl rollcall alerts rules", name))
 	}
-	for _, twin := range append(rule.BuiltinTwinsOf(name), rule.StackTwinOf(name)) {
-		if twin != name && evaluated[twin] {
-			remarks = append(remarks, fmt.Sprintf("The alert %s reports the same fault, and this silence does not cover it.", twin))
+	for _, twin := range rule.TwinsOf(name) {
+		if evaluated[twin] {
+			remarks = append(remarks, fmt.Sprintf("The alert %s reports the same fault, so this silence covers it too.", twin))
 		}
 	}
 	return remarks

@@ -10,8 +10,9 @@ func TestAlertValues_Slow(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string][]string{
 		"secret: hooks": {"--notify-file=/etc/rollcall/notify", "secretName: hooks"},
-		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']": {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},
-		"prometheusRules: true, trustedNamespaces: [a, b]":         {"--alert-prometheus-rules", "--alert-trusted-namespaces=a,b"},
+		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']":     {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},
+		"alertmanagers: ['http://a:9093'], alertmanagerSilences: true": {"--alertmanager-silences"},
+		"prometheusRules: true, trustedNamespaces: [a, b]":             {"--alert-prometheus-rules", "--alert-trusted-namespaces=a,b"},
 		"enabled: true, builtin: false, disabled: [A, B], labels: {cluster: prod}, externalURL: 'https://r.example'": {
 			"--alert-builtin=false", "--alert-disable=A,B", "--alert-labels=cluster=prod", "--external-url=https://r.example",
 		},
@@ -23,6 +24,9 @@ func TestAlertValues_Slow(t *testing.T) {
 			if !strings.Contains(deployment, part) {
 				t.Errorf("%s: the Deployment lacks %q", values, part)
 			}
+		}
+		if mirrors := strings.Contains(deployment, "--alertmanager-silences"); mirrors != strings.Contains(values, "Silences") {
+			t.Errorf("%s: silences are mirrored: %v", values, mirrors)
 		}
 		for _, name := range []string{"rollcall-alerts", "rollcall-notifications"} {
 			// An update would overwrite any data that the manifest has.

@@ -37,6 +37,8 @@ type Config struct {
 	Alertmanagers []string
 	// AlertmanagerHeaders is a directory with a file for each HTTP header that Alertmanagers get. It may be empty.
 	AlertmanagerHeaders string
+	// AlertmanagerSilences makes silences take effect in the Alertmanagers.
+	AlertmanagerSilences bool
 	// NotifyFile is the path of a file with the URLs of direct receivers.
 	NotifyFile string
 	// ExternalURL is the address of the page, for links. It may be empty.
@@ -63,6 +65,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringToStringVar(&c.Labels, "alert-labels", nil, "labels to add to all notifications, such as cluster=prod; the page shows the label cluster as its title, even if alerts are off")
 	fs.StringSliceVar(&c.Alertmanagers, "alertmanager", nil, "URLs of Alertmanagers; each gets all alerts")
 	fs.StringVar(&c.AlertmanagerHeaders, "alertmanager-headers", "", "directory with HTTP headers for Alertmanagers, such as a file Authorization with \"Bearer TOKEN\"; reloaded when it changes")
+	fs.BoolVar(&c.AlertmanagerSilences, "alertmanager-silences", false, "create a silence in the Alertmanagers for each alert that Rollcall's silences cover")
 	fs.StringVar(&c.NotifyFile, "notify-file", "", "file with the URLs of receivers that get messages without an Alertmanager, one per line; reloaded when it changes")
 	fs.StringVar(&c.ExternalURL, "external-url", "", "URL at which people reach the page, for the links in alerts")
 }

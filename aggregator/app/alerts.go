@@ -56,6 +56,7 @@ func (c alerting) source(cfg alert.Config, policy query.Policy, evaluator alert.
 	if c.manager != nil {
 		s.LoadErrors = c.loadErrors
 		s.AlertmanagerURLs = c.notifier.Alertmanagers()
+		s.Delivery = c.notifier
 		s.Restored = c.restored
 		s.Incomplete = c.manager.Incomplete
 		s.Past = c.past

@@ -418,6 +418,8 @@ alerts: &alerts
   alertmanagers: []
   # A Secret with HTTP headers for the Alertmanagers, such as the key Authorization with "Bearer TOKEN".
   alertmanagerHeadersSecret: ""
+  # Make Rollcall's silences take effect in the Alertmanagers.
+  alertmanagerSilences: false
   # Include the built-in alerts.
   builtin: true
   # Names of built-in alerts to leave out.

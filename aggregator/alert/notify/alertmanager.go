@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -33,6 +36,8 @@ const (
 	maxInstances = 16
 	// maxSplits bounds how often the batches of one post are halved. It suffices to isolate four alerts.
 	maxSplits = 32
+	// maxSilencesWait limits [alertmanager.awaitSilences].
+	maxSilencesWait = time.Minute
 )
 
 // A postedAlert is an alert in Alertmanager's API.
@@ -59,8 +64,13 @@ type alertmanager struct {
 	outcomes *prometheus.CounterVec
 	log      *slog.Logger
 
+	// mirror is nil unless silences take effect in this Alertmanager.
+	mirror *mirror
+
 	inbox  inbox
 	status atomic.Pointer[Status]
+	// mirrorLog has the failure of the last update of silences.
+	mirrorLog *obs.TransitionLog
 }
 
 func newAlertmanager(position int, text string, cfg *alert.Config, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) (*alertmanager, error) {
@@ -74,6 +84,7 @@ func newAlertmanager(position int, text string, cfg *alert.Config, dial dialFunc
 		public: (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String(),
 		lookup: net.DefaultResolver.LookupHost, dial: dial, outcomes: outcomes, log: log, inbox: make(inbox, 1),
 	}
+	a.mirrorLog = obs.NewTransitionLog(log.With("alertmanager", a.public), "mirroring of silences")
 	a.status.Store(&Status{Name: a.name})
 	return a, nil
 }
@@ -85,16 +96,18 @@ func (a *alertmanager) run(ctx context.Context) {
 		retry    <-chan time.Time
 		failures int
 	)
+	a.awaitSilences(ctx)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case v = <-a.inbox:
-			v = v.confirmed()
 		case <-retry:
 		}
 		retry = nil
-		if len(v.alerts) == 0 || sent != nil && v.at.Sub(sent.at) < resendAfter && slices.EqualFunc(v.alerts, sent.alerts, sameAlert) {
+		isEmpty := a.mirror == nil && len(v.confirmed().alerts) == 0
+		isRepeat := sent != nil && v.at.Sub(sent.at) < resendAfter && slices.EqualFunc(v.alerts, sent.alerts, sameAlert)
+		if isEmpty || isRepeat {
 			continue
 		}
 		err := a.post(ctx, v)
@@ -117,12 +130,33 @@ func (a *alertmanager) run(ctx context.Context) {
 	}
 }
 
+// awaitSilences delays the first post while silences are loading, because Alertmanager might notify at once.
+func (a *alertmanager) awaitSilences(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxSilencesWait)
+	defer cancel()
+	for a.mirror != nil && sleep.For(ctx, time.Second) {
+		if !a.mirror.index.Loading() {
+			return
+		}
+	}
+}
+
+func (a *alertmanager) mirrorStatus() Status {
+	status := Status{Name: a.name + "-silences"}
+	if err := a.mirrorLog.Err(); err != nil {
+		status.Error = err.Error()
+	}
+	return status
+}
+
 func sameAlert(a, b alert.Alert) bool {
-	return a.State == b.State && a.FiredAt.Equal(b.FiredAt) && a.Labels.Hash() == b.Labels.Hash()
+	isSameState := a.State == b.State && a.Unconfirmed == b.Unconfirmed
+	return isSameState && a.FiredAt.Equal(b.FiredAt) && a.Labels.Hash() == b.Labels.Hash()
 }
 
 // post sends v to all instances. It succeeds if one of them accepts it: that one notifies, and a
-// name may have addresses that this pod cannot reach, such as those of IPv6.
+// name may have addresses that this pod cannot reach, such as those of IPv6. Each instance first gets the silences, and
+// gets the alerts even if that fails.
 func (a *alertmanager) post(ctx context.Context, v *view) error {
 	header, err := readHeaders(a.headers)
 	if err != nil {
@@ -133,15 +167,26 @@ func (a *alertmanager) post(ctx context.Context, v *view) error {
 		return err
 	}
 	errs := make([]error, len(clients))
+	mirrorErrs := make([]error, len(clients))
+	confirmed := v.confirmed()
 	var wg sync.WaitGroup
 	for i, client := range clients {
-		wg.Go(func() { errs[i] = a.postAll(ctx, client, header, v) })
+		wg.Go(func() {
+			if a.mirror != nil {
+				mirrorErrs[i] = a.mirror.update(ctx, &silencesAPI{client, header, a.url}, v.alerts)
+			}
+			errs[i] = a.postAll(ctx, client, header, confirmed)
+			if errs[i] != nil { // This instance has no alerts to silence.
+				mirrorErrs[i] = nil
+			}
+		})
 	}
 	wg.Wait()
-	if slices.Contains(errs, nil) {
-		return nil
+	if !slices.Contains(errs, nil) {
+		return errs[0]
 	}
-	return errs[0]
+	a.mirrorLog.Set(cmp.Or(mirrorErrs...))
+	return nil
 }
 
 // postAll sends v to one instance. It halves a rejected batch, so that an invalid alert does not keep the others out.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
@@ -62,6 +63,8 @@ type direct struct {
 type report struct {
 	destinations []Status
 	problems     []string
+	// receivers must not be modified.
+	receivers []*receiver
 }
 
 func newDirect(cfg alert.Config, store sharedstate.Store, silences *silence.Index, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) *direct {
@@ -257,7 +260,7 @@ func (d *direct) record(l *ledger) {
 }
 
 func (d *direct) publish(l *ledger) {
-	rep := &report{}
+	rep := &report{receivers: d.receivers}
 	if d.fileError != "" {
 		rep.destinations = append(rep.destinations, Status{Name: "receivers", Error: d.fileError})
 	}
@@ -274,5 +277,20 @@ func (d *direct) publish(l *ledger) {
 	if d.untracked > 0 {
 		rep.problems = append(rep.problems, fmt.Sprintf("%d alerts are in no message, because the limit is %d alerts in %d groups. Use an Alertmanager.", d.untracked, maxRecords, maxGroups))
 	}
+	if unwanted := d.unwanted(l); len(unwanted) > 0 {
+		const text = "%d groups of firing alerts match no receiver, such as %s. Add a receiver without the option match."
+		rep.problems = append(rep.problems, fmt.Sprintf(text, len(unwanted), slices.Min(unwanted)))
+	}
 	d.report.Store(rep)
+}
+
+// unwanted returns the labels of the firing groups that reach no destination.
+func (d *direct) unwanted(l *ledger) (all []string) {
+	for _, g := range l.Groups {
+		isFiring := len(g.Firing) > 0 && !g.allSilenced(alert.LevelNone)
+		if isFiring && len(d.cfg.Alertmanagers) == 0 && isUnwanted(d.receivers, g.subject) {
+			all = append(all, labels.FromMap(g.Labels).String())
+		}
+	}
+	return all
 }

@@ -40,6 +40,11 @@ func readReceivers(path string) ([]*receiver, error) {
 	for _, file := range files {
 		all.read(file)
 	}
+	for _, r := range all.receivers {
+		if r.isLimited && len(r.matches) == 0 {
+			all.errs = append(all.errs, fmt.Errorf("%s gets nothing, because it has no valid option match", r.name))
+		}
+	}
 	receivers, errs := all.receivers, all.errs[:min(len(all.errs), maxReceivers)]
 	if len(receivers) > maxReceivers {
 		errs = append(errs, fmt.Errorf("%s has %d receivers, and only the first %d are used", path, len(receivers), maxReceivers))
@@ -134,6 +139,8 @@ func (r *receiver) set(option, value string) error {
 		}
 		r.minLevel = level
 		return nil
+	case "match":
+		return r.addMatch(value)
 	case "header":
 		name, value, found := strings.Cut(value, ":")
 		switch {
@@ -144,7 +151,7 @@ func (r *receiver) set(option, value string) error {
 		}
 		return addHeader(r.header, name, value)
 	}
-	return errors.New(`unknown option; a receiver has "min-severity: SEVERITY" and "header: NAME: VALUE"`)
+	return errors.New(`unknown option; a receiver has "min-severity: SEVERITY", "match: SELECTOR" and "header: NAME: VALUE"`)
 }
 
 // filesIn returns the paths of the files of a directory, without the hidden ones of the kubelet.

@@ -81,9 +81,18 @@ func postJSON[T any](ctx context.Context, client *http.Client, u *url.URL, heade
 // exchange sends a request, and checks the status of its response. body is JSON, or nil. The errors contain no part
 // of u or header.
 func exchange(ctx context.Context, client *http.Client, method string, u *url.URL, header http.Header, body []byte) error {
+	resp, err := send(ctx, client, method, u, header, body)
+	if err == nil {
+		resp.Body.Close()
+	}
+	return err
+}
+
+// send is like [exchange], but returns a successful response, which the caller must close.
+func send(ctx context.Context, client *http.Client, method string, u *url.URL, header http.Header, body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the URL is invalid")
+		return nil, errors.New("the URL is invalid")
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
@@ -95,19 +104,23 @@ func exchange(ctx context.Context, client *http.Client, method string, u *url.UR
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	resp, err := client.Do(req.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	if err != nil && connected.Load() {
-		return refusal{error: withoutAddress(err)}
+		return nil, refusal{error: withoutAddress(err)}
 	}
 	if err != nil {
-		return withoutAddress(err)
+		return nil, withoutAddress(err)
+	}
+	if resp.StatusCode/100 == 2 {
+		return resp, nil
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode/100 == 2 {
-		return nil
-	}
+	return nil, failureOf(resp, fmt.Sprint(u, header))
+}
+
+// failureOf describes a response that is no success. It quotes no part of secrets.
+func failureOf(resp *http.Response, secrets string) error {
 	status := fmt.Sprintf("HTTP %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	// An error page may repeat the URL. Only codes such as Slack's channel_not_found are quoted.
 	reason, _ := io.ReadAll(io.LimitReader(resp.Body, maxReason+1))
-	secrets := fmt.Sprint(u, header)
 	if code := string(reason); len(code) <= maxReason && strings.Trim(code, "abcdefghijklmnopqrstuvwxyz_") == "" && !strings.Contains(secrets, code) {
 		status += " (" + code + ")"
 	}

@@ -1,7 +1,7 @@
 // Package notify delivers alerts to Alertmanagers, and directly to Slack, Teams, PagerDuty, e-mail
 // and webhooks. It also sends heartbeats.
 //
-// Every aggregator posts all alerts to every Alertmanager, which removes the duplicates. For direct
+// Every aggregator posts all alerts to every Alertmanager, which removes the duplicates, and may mirror silences there. For direct
 // messages, the aggregators share a ledger. The first that sees an alert start or end adds a message
 // to the ledger's outbox. An aggregator claims a receiver before it sends, and removes the message
 // afterwards. A message is therefore repeated only if its sender dies between those steps, or if
@@ -22,6 +22,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
@@ -61,6 +62,9 @@ func New(cfg alert.Config, store sharedstate.Store, silences *silence.Index, log
 		a, err := newAlertmanager(i+1, text, &cfg, dial, outcomes, log)
 		if err != nil {
 			return nil, fmt.Errorf("--alertmanager: entry %d: %w", i+1, err)
+		}
+		if cfg.AlertmanagerSilences {
+			a.mirror = newMirror(silences, cfg.Labels)
 		}
 		n.alertmanagers = append(n.alertmanagers, a)
 	}
@@ -115,10 +119,25 @@ func (n *Notifier) Alertmanagers() []string {
 	return urls
 }
 
+// AlertmanagerIgnoresSilences reports whether an Alertmanager may notify of silenced alerts, because they are not mirrored,
+// or because that fails.
+func (n *Notifier) AlertmanagerIgnoresSilences() bool {
+	return slices.ContainsFunc(n.alertmanagers, func(a *alertmanager) bool { return a.mirror == nil || a.mirrorLog.Err() != nil })
+}
+
+// ReachesNobody reports whether there is no Alertmanager, and the options match exclude an alert from all receivers.
+func (n *Notifier) ReachesNobody(l labels.Labels) bool {
+	a := &alert.Alert{Labels: l}
+	if n.direct == nil || len(n.alertmanagers) > 0 || a.Level() == alert.LevelNone {
+		return false
+	}
+	return isUnwanted(n.direct.report.Load().receivers, subjectOf(a, n.direct.cfg.Labels))
+}
+
 // A Status describes a destination.
 type Status struct {
 	// Name is the kind and position of the destination, such as slack-1 or alertmanager-2. The file
-	// of receivers is named receivers.
+	// of receivers is named receivers, and the silences in an Alertmanager like alertmanager-2-silences.
 	Name string `json:"name"`
 	// Waiting is the number of direct messages that are not sent yet.
 	Waiting int `json:"waiting"`
@@ -130,13 +149,18 @@ type Status struct {
 // Destinations returns the status of all Alertmanagers, receivers and heartbeats.
 func (n *Notifier) Destinations() []Status {
 	all := n.alertDestinations()
+	for _, a := range n.alertmanagers {
+		if a.mirror != nil {
+			all = append(all, a.mirrorStatus())
+		}
+	}
 	if n.heartbeats != nil {
 		all = append(all, n.heartbeats.report.Load().destinations...)
 	}
 	return all
 }
 
-// alertDestinations is like [Notifier.Destinations], without the heartbeats.
+// alertDestinations is like [Notifier.Destinations], without the heartbeats and the silences.
 func (n *Notifier) alertDestinations() []Status {
 	all := []Status{}
 	for _, a := range n.alertmanagers {

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A kind is a service that receives direct messages.
@@ -39,7 +40,7 @@ type receiver struct {
 	// name is for people, such as slack-1.
 	name string
 	// id identifies the receiver in the ledger. It is a hash of the URL without user and password,
-	// so a corrected password keeps the waiting messages.
+	// so a corrected password keeps the waiting messages. It lacks [onlyPrefix] too.
 	id  string
 	url *url.URL
 	// routingKey is set for PagerDuty, and mailbox for e-mail.
@@ -49,6 +50,9 @@ type receiver struct {
 	header http.Header
 	// minLevel is the level below which the receiver gets no alerts.
 	minLevel alert.Level
+	// isLimited is set by [onlyPrefix] or by the option match. The receiver then gets only the groups that any of matches selects.
+	isLimited, hasOnlyPrefix bool
+	matches                  []model.Matchers
 }
 
 // readByPeople reports whether the receiver accepts a digest in place of single messages.
@@ -85,11 +89,12 @@ func parseReceiver(text string) (*receiver, error) {
 	if !strings.Contains(text, "://") {
 		return nil, errors.New("not a URL; start with https://, smtp://, or pagerduty:// for an integration key")
 	}
+	text, isLimited := strings.CutPrefix(text, onlyPrefix)
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" {
 		return nil, errors.New("the URL is malformed; percent-encode characters such as / # ? % in a password")
 	}
-	r := &receiver{url: u, header: http.Header{}}
+	r := &receiver{url: u, header: http.Header{}, isLimited: isLimited, hasOnlyPrefix: isLimited}
 	anonymous := *u
 	anonymous.User = nil
 	sum := sha256.Sum256([]byte(anonymous.String()))
@@ -113,6 +118,9 @@ func parseReceiver(text string) (*receiver, error) {
 			return nil, errors.New("unknown scheme; use the https:// URL that the service shows, smtp://, smtps:// or pagerduty://")
 		}
 		r.kind, u.Scheme = kind(prefix), scheme
+	}
+	if r.kind == heartbeat && isLimited {
+		return nil, errors.New("a heartbeat gets no alerts, so it has no prefix " + onlyPrefix)
 	}
 	if r.kind == pagerDuty {
 		prefix, key, _ := strings.Cut(strings.TrimSuffix(r.url.Path, "/enqueue"), "/integration/")

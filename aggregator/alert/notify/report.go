@@ -93,7 +93,7 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 			refusedAt, refused := g.Refused[r.id]
 			repeat := refused && m.since(refusedAt) >= groupInterval && !m.waits(g, r.id)
 			switch {
-			case r.minLevel != level || len(all) == 0:
+			case r.minLevel != level || len(all) == 0 || !r.wants(g.subject):
 			case !told || remind || repeat:
 				needAll = append(needAll, r.id)
 				delete(g.Refused, r.id)
@@ -117,6 +117,8 @@ func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[strin
 		to := slices.DeleteFunc(slices.Clone(g.Told), func(id string) bool { return m.receiver(id).minLevel != level })
 		if len(g.Firing) == 0 { // A receiver may have got the start before its lowest level was raised.
 			level = alert.LevelNone
+		} else { // If its option match no longer selects the group, it gets only the last end.
+			to = slices.DeleteFunc(to, func(id string) bool { return !m.receiver(id).wants(g.subject) })
 		}
 		var gone []listedAlert
 		for _, id := range slices.Sorted(maps.Keys(vanished)) {

@@ -854,7 +854,7 @@ groups:
     keep_firing_for: 5m
     labels: {severity: critical}
     annotations:
-      summary: A receiver or an Alertmanager does not accept notifications.
+      summary: A receiver or an Alertmanager does not accept notifications or silences.
       description: Rollcall cannot send notifications to {{ $labels.receiver }}.
       action: Read the error in the aggregator's log. Check that the Secret with the URLs exists, and check the URL and the network policies.
       link: /

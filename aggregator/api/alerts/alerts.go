@@ -33,8 +33,10 @@ type Alert struct {
 	Level string `json:"level,omitempty"`
 	// Held is the reason why the alert keeps its state without data.
 	Held string `json:"held,omitempty"`
-	// Silence holds back the alert's direct messages. It has only its end if the caller may not see it.
+	// Silence holds back the alert's notifications. It has only its end if the caller may not see it.
 	Silence *silence.Silence `json:"silence,omitempty"`
+	// NoReceiver is set if all receivers are limited to other namespaces or alerts.
+	NoReceiver bool `json:"noReceiver,omitempty"`
 }
 
 // Start returns when the alert entered its state. Its history and its notifications have the same time.
@@ -87,6 +89,9 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 			cmp.Compare(rank(a.Labels), rank(b.Labels)), cmp.Compare(a.Name(), b.Name()), labels.Compare(a.Labels, b.Labels))
 	})
 	list := List{Alerts: newAlerts(all[:min(len(all), cmp.Or(limit, len(all)))]), Total: len(all), Enabled: true, Incomplete: incomplete}
+	for i, a := range list.Alerts {
+		list.Alerts[i].NoReceiver = s.Delivery != nil && s.Delivery.ReachesNobody(a.Labels)
+	}
 	return list, s.addSilences(ctx, list.Alerts)
 }
 

@@ -17,14 +17,15 @@ type Silences struct {
 	Total int `json:"total,omitempty"`
 	// Enabled reports whether alerts are on.
 	Enabled bool `json:"enabled,omitempty"`
-	// Alertmanager is set if alerts also go to an Alertmanager, which ignores these silences.
+	// Alertmanager is set if alerts also go to an Alertmanager, in which these silences may have no effect.
 	Alertmanager bool `json:"alertmanager,omitempty"`
 }
 
 // Silences returns the silences of a namespace or, if that is empty, all that the caller may see. If id is not
 // empty, it returns only those with that ID.
 func (s *Source) Silences(ctx context.Context, namespace, id string) (Silences, error) {
-	list := Silences{Silences: []silence.Silence{}, Enabled: s.Config.Enabled(), Alertmanager: len(s.AlertmanagerURLs) > 0}
+	list := Silences{Silences: []silence.Silence{}, Enabled: s.Config.Enabled()}
+	list.Alertmanager = s.Delivery != nil && s.Delivery.AlertmanagerIgnoresSilences()
 	if !list.Enabled {
 		return list, nil
 	}

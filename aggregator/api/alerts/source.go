@@ -7,6 +7,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -41,10 +43,18 @@ type Source struct {
 	LoadErrors func() []rule.Error
 	// AlertmanagerURLs must not contain credentials.
 	AlertmanagerURLs []string
+	// Delivery is nil if alerts are off.
+	Delivery Delivery
 	// History runs the queries of replays. It must enforce Policy.
 	History alert.History
 	// Replays limits the replays that run at once.
 	Replays *ReplayLimit
+}
+
+// A Delivery describes where alerts go. *notify.Notifier implements it.
+type Delivery interface {
+	AlertmanagerIgnoresSilences() bool
+	ReachesNobody(alert labels.Labels) bool
 }
 
 // restoreWait is how long a request waits for [Source.Restored], which follows readiness by about a second.

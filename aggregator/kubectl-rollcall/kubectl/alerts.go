@@ -85,6 +85,9 @@ func (r *alertReport) tables() []table {
 		if a.Held != "" {
 			text += " The alert keeps its state: " + sentence(a.Held)
 		}
+		if a.NoReceiver {
+			text = "No receiver gets this alert. " + text
+		}
 		status := string(a.State)
 		if s := a.Silence; s != nil {
 			text = strings.TrimSpace("Silenced "+lastingUntil(s.Until, r.now)+". "+sentence(s.Reason)) + " " + text

@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-const alertmanagerIgnores = "Alertmanager still gets silenced alerts. Set a silence there too, on its page or with amtool."
+const alertmanagerIgnores = "Alertmanager still notifies of silenced alerts. Set a silence there too, or see docs/alertmanager.md to let Rollcall do that."
 
 // newSilence returns the command that lists silences, with its subcommands.
 func newSilence(o *options) *cobra.Command {

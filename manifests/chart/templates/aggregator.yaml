@@ -203,6 +203,9 @@ spec:
         {{- range $alerts.alertmanagers }}
         - {{ print "--alertmanager=" . | quote }}
         {{- end }}
+        {{- if and $alerts.alertmanagers $alerts.alertmanagerSilences }}
+        - --alertmanager-silences
+        {{- end }}
         {{- if $alertmanagerHeaders }}
         - --alertmanager-headers=/etc/rollcall/alertmanager-headers
         {{- end }}

@@ -36,6 +36,7 @@ import { count, duration, inPageZone, moment } from '../units.js';
  * @property {string} [level] The rank of its severity.
  * @property {string} [held] Why it keeps its state without data.
  * @property {Pick<Silence, 'until' | 'reason'>} [silence]
+ * @property {boolean} [noReceiver]
  */
 
 /** @typedef {{alerts: Alert[], total?: number, enabled?: boolean, incomplete?: boolean}} AlertList */
@@ -265,7 +266,7 @@ export class AlertsView {
       silences.length > 0 &&
         csvButton('silences', () => saveCSV({ name: 'silences', columns: silenceColumns }, silences)),
       section('Silences', silences.length, silenceList),
-      silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still gets silenced alerts.'),
+      silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still notifies of silenced alerts.'),
     );
     if (wanted.length) this.lists.querySelector('details[open]')?.closest('li')?.scrollIntoView({ block: 'nearest' });
   }
@@ -411,6 +412,7 @@ export class AlertsView {
       message(labelText),
       message(annotations.action),
       silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
+      alert.noReceiver && h('span', { class: 'message warm' }, 'No receiver gets this alert.'),
       message(held && `The alert keeps its state: ${inPageZone(held)}`),
       this.details(keyOf(alert), 'Chart, labels and silencing', () => this.alertDetails(alert)),
     );

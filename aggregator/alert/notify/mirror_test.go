@@ -1,0 +1,212 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// silenceNamespace sets a team's silence of its namespace. until may be zero.
+func silenceNamespace(x *silence.Index, namespace string, until time.Time) {
+	object := state.Ref{Kind: state.KindDeployment, Namespace: namespace, Name: "any"}
+	x.Set(object, []silence.Silence{{ID: "s", Object: object, Scope: silence.OfNamespace, Until: until, Reason: "known"}})
+}
+
+func endSilence(x *silence.Index, namespace string) {
+	x.Set(state.Ref{Kind: state.KindDeployment, Namespace: namespace, Name: "any"}, nil)
+}
+
+func withLabel(a alert.Alert, name, value string) alert.Alert {
+	a.Labels = labels.NewBuilder(a.Labels).Set(name, value).Labels()
+	return a
+}
+
+func forAdministrators(a alert.Alert) alert.Alert {
+	a.Annotations = labels.FromStrings("silences", "administrators")
+	return a
+}
+
+// mirrored applies the plans of a mirror to a list of silences.
+type mirrored struct {
+	t      *testing.T
+	index  *silence.Index
+	stored []storedSilence
+	err    error
+}
+
+func withMirror(t *testing.T, test func(m *mirrored)) {
+	synctest.Test(t, func(t *testing.T) { test(&mirrored{t: t, index: silence.NewIndex(noObjects{})}) })
+}
+
+// update checks the number of changes.
+func (m *mirrored) update(wantWrites, wantExpired int, alerts ...alert.Alert) {
+	m.t.Helper()
+	p := newMirrorPlan(newMirror(m.index, nil), slices.Clone(m.stored), alerts)
+	writes, err := p.writes()
+	obsolete := p.obsolete()
+	m.err = err
+	if len(writes) != wantWrites || len(obsolete) != wantExpired {
+		m.t.Fatalf("%d silences are written and %d expired, want %d and %d", len(writes), len(obsolete), wantWrites, wantExpired)
+	}
+	for _, s := range obsolete {
+		s.Status.State = "expired"
+		writes = append(writes, s)
+	}
+	for _, s := range writes {
+		i := slices.IndexFunc(m.stored, func(other storedSilence) bool { return other.ID == s.ID })
+		if i >= 0 {
+			m.stored[i] = s
+			continue
+		}
+		s.ID = fmt.Sprintf("%05d", len(m.stored))
+		m.stored = append(m.stored, s)
+	}
+}
+
+func (m *mirrored) wantMuted(want bool, a alert.Alert) {
+	m.t.Helper()
+	isMuted := slices.ContainsFunc(m.stored, func(s storedSilence) bool {
+		differs := func(m matcher) bool { return a.Labels.Get(m.Name) != m.Value }
+		return !s.isExpired() && s.EndsAt.After(time.Now()) && !slices.ContainsFunc(s.Matchers, differs)
+	})
+	if isMuted != want {
+		m.t.Errorf("%v is muted: %t, want %t", a.Labels, isMuted, want)
+	}
+}
+
+func TestMirrorFollowsSilence(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		shop, bank := firing("shop", "cart"), firing("bank", "cart")
+		silenceNamespace(m.index, "shop", time.Time{})
+		m.update(1, 0, shop, bank)
+		m.wantMuted(true, shop)
+		m.wantMuted(false, bank)
+		time.Sleep(time.Minute)
+		m.update(0, 0, shop, bank)
+		m.update(0, 0) // Another aggregator has not evaluated the rule yet.
+		time.Sleep(renewAfter)
+		m.update(1, 0, shop, bank)
+
+		duplicate := m.stored[0]
+		duplicate.ID = "other"
+		m.stored = append(m.stored, duplicate)
+		m.update(0, 1, shop)
+		m.wantMuted(true, shop)
+
+		silenceNamespace(m.index, "shop", time.Now().Add(2*time.Minute))
+		m.update(1, 0, shop)
+		m.update(0, 0, shop)
+		if got := time.Until(m.stored[0].EndsAt); got != 2*time.Minute {
+			t.Errorf("the silence lasts %v", got)
+		}
+		endSilence(m.index, "shop")
+		m.update(0, 1)
+
+		silenceNamespace(m.index, "shop", time.Time{})
+		m.update(1, 0, shop)
+		time.Sleep(mirrorFor) // Rollcall has died.
+		m.wantMuted(false, shop)
+	})
+}
+
+func TestMirrorCoversNoFurtherAlert(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		own := firing("shop", "cart")
+		wider := forAdministrators(withLabel(own, "container", "app"))
+		silenceNamespace(m.index, "shop", time.Time{})
+		m.update(1, 0, own)
+		m.update(1, 1, own, wider)
+		m.wantMuted(true, own)
+		m.wantMuted(false, wider)
+		m.update(0, 0, own)
+
+		m.update(0, 1, own, forAdministrators(own))
+		m.update(0, 0, forAdministrators(own), own)
+
+		m.update(1, 0, own)
+		m.update(0, 1, forAdministrators(withLabel(own, "node", "a"))) // The silence has outlasted its alert.
+	})
+}
+
+func TestMirrorOutlastsRestartAfterDeletion(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		a := firing("shop", "cart")
+		pod := state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "cart"}
+		m.index.Set(pod, []silence.Silence{{ID: "s", Object: pod, Reason: "line\n{}"}})
+		m.update(1, 0, a)
+		comment := m.stored[0].Comment
+		m.index = silence.NewIndex(noObjects{})
+		time.Sleep(renewAfter)
+		m.update(1, 0, a)
+		if m.stored[0].Comment != comment {
+			t.Errorf("the comment has become %q", m.stored[0].Comment)
+		}
+	})
+}
+
+func TestMirrorExpiresNothingWhileLoading(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		a := firing("shop", "cart")
+		silenceNamespace(m.index, "shop", time.Time{})
+		m.update(1, 0, a)
+		m.index = silence.NewIndex(noObjects{})
+		m.index.Await(state.KindDeployment)
+		m.update(0, 0, a)
+		m.index.Replace(state.KindDeployment, nil)
+		m.update(0, 1, a)
+	})
+}
+
+func TestMirrorLimitsNamespace(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		quiet := firing("quiet", "one")
+		silenceNamespace(m.index, "quiet", time.Time{})
+		silenceNamespace(m.index, "noisy", time.Time{})
+		alerts := []alert.Alert{quiet}
+		for i := range maxMirrored {
+			alerts = append(alerts, firing("noisy", fmt.Sprint(i)))
+		}
+		m.update(maxMirrored, 0, alerts...)
+		m.wantMuted(true, quiet)
+		if m.err == nil || !strings.HasPrefix(m.err.Error(), "1 silenced alerts") {
+			t.Errorf("got the error %v", m.err)
+		}
+
+		expired := storedSilence{Matchers: matchersOf(alerts[1].Labels, nil)}
+		expired.Status.State = "expired"
+		m.stored = slices.Repeat([]storedSilence{expired}, maxKeptPerNamespace)
+		m.update(1, 0, alerts[:2]...)
+		if m.err == nil {
+			t.Error("the omitted silence is not reported")
+		}
+	})
+}
+
+func TestAlertsArePostedIfMirrorFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &mock{body: "<html>"}
+		index := silence.NewIndex(noObjects{})
+		silenceNamespace(index, "shop", time.Time{})
+		cfg := alert.Config{Alertmanagers: []string{"http://127.0.0.1:9093"}, AlertmanagerSilences: true, Dial: server.dial}
+		n := startNotifier(t, cfg, index)
+		n.Notify([]alert.Alert{firing("shop", "cart")})
+		time.Sleep(time.Minute)
+		isPost := func(r request) bool { return r.Method == "POST" && r.URL.Path == alertsPath }
+		if !slices.ContainsFunc(server.take(), isPost) {
+			t.Error("the alert was not posted")
+		}
+		all := n.Destinations()
+		if all[0].Error != "" || all[1].Name != "alertmanager-1-silences" || all[1].Error == "" || !n.AlertmanagerIgnoresSilences() {
+			t.Errorf("the destinations are %+v", all)
+		}
+	})
+}

@@ -243,6 +243,7 @@ alerts:
   secret: my-receivers
   alertmanagers: ["http://alertmanager:9093"]
   alertmanagerHeadersSecret: my-headers
+  alertmanagerSilences: true
   builtin: false
   disabled: [Watchdog]
   twins: builtin

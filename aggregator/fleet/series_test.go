@@ -139,7 +139,7 @@ func TestSeriesOfASourceThatIsOff(t *testing.T) {
 				t.Errorf("operation %d: got %s, want %s", i, got, want)
 			}
 		}
-		if text := outcomes[1].Coverage.UncollectedText(); !strings.Contains(text, "cadvisor on node off") || !strings.Contains(text, "kubelet-metrics") {
+		if text := outcomes[1].Coverage.UncollectedText(); !strings.Contains(text, "cadvisor on node off") || !strings.Contains(text, "sources.kubeletMetrics") {
 			t.Errorf("got %q", text)
 		}
 	})

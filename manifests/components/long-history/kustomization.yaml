@@ -20,7 +20,13 @@ patches:
     group: apps
     kind: DaemonSet
     name: rollcall-agent
-  path: agent.yaml
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --remote-write-sources=proc,host,cadvisor,kubelet,scrape
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --kube-prometheus-labels
 - target:
     group: apps
     kind: Deployment

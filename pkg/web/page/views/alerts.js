@@ -266,7 +266,9 @@ export class AlertsView {
       silences.length > 0 &&
         csvButton('silences', () => saveCSV({ name: 'silences', columns: silenceColumns }, silences)),
       section('Silences', silences.length, silenceList),
-      silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still notifies of silenced alerts.'),
+      silences.length > 0 &&
+        alertmanager &&
+        h('p', { class: 'soft' }, 'Alertmanager still notifies of silenced alerts.'),
     );
     if (wanted.length) this.lists.querySelector('details[open]')?.closest('li')?.scrollIntoView({ block: 'nearest' });
   }

@@ -71,7 +71,7 @@ const checkCommand = "kubectl -n rollcall exec deployment/rollcall-aggregator --
 // warnsOfAgentless installs Rollcall beside metrics-server, without the component.
 func (u *usage) warnsOfAgentless() {
 	u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api-standby"}, Patch: noTolerations})
-	u.prints(checkCommand, "warning: ", taintedNode, "component "+agentless)
+	u.prints(checkCommand, "warning: ", taintedNode, "Helm value agentless.enabled")
 }
 
 // replaceWithAgentless adds the component, switches, and removes metrics-server.

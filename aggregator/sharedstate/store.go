@@ -21,7 +21,7 @@ var (
 	// ErrConflict means that another aggregator has written to the store.
 	ErrConflict = errors.New("the stored document has changed since it was read")
 	// ErrNoStore means that the store does not exist, or that this aggregator may not use it.
-	ErrNoStore = errors.New("the store is not available")
+	ErrNoStore = errors.New("the ConfigMap is not available")
 )
 
 // A Memory is a [Store] that the aggregators of one process can share. The zero value is empty.

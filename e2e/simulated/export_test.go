@@ -241,6 +241,8 @@ func exportedRules(c *churn) {
 	}})
 	c.addRules("shop", ruleGroup{Name: "team", Rules: []ruleSpec{
 		record("shop:requests:rate2m", `sum(rate(http_requests_total[2m]))`),
+		record(export.Incomplete, `vector(1)`),
+		{Record: "shop:elsewhere", Expr: `vector(1)`, Labels: map[string]string{"cluster": "other"}},
 		record("shop:broken", `http_requests_total + on () http_requests_total`),
 		record("job:requests:rate2m", `sum(increase(http_requests_total[10d]))`),
 	}})
@@ -248,7 +250,7 @@ func exportedRules(c *churn) {
 
 func (c *churn) wantOmitted(rule, why string) {
 	c.t.Helper()
-	if page := c.exporter().exportPage(); !like(page, `…{"rule":"`+rule+`","why":"`+why+`…`) {
+	if page := c.exporter().exportPage(); !like(page, `…{"what":"`+rule+`","why":"`+why+`…`) {
 		c.t.Errorf("%s is not listed with %q: %s", rule, why, page)
 	}
 }
@@ -269,7 +271,7 @@ func TestExportOfRules(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		t.Parallel()
 		withExport(t, func(c *churn) {
-			c.wantOmitted("job:requests:increase20m", `its window of 20m begins before the history"`)
+			c.wantOmitted("job:requests:increase20m", "the history is still too short")
 			c.advance(1500)
 			c.wantExported(300, 1440, "shop:requests:rate2m")
 			c.wantSamples(`job:requests:rate2m{job="shop/web"}`, 1440, 1, 0)
@@ -278,12 +280,53 @@ func TestExportOfRules(t *testing.T) {
 			c.wantExported(1320, 1440, "job:requests:increase20m", "container_last_seen")
 			c.wantSamples("30d", 1440, 0, 0)
 			c.wantSamples("http_request_duration", 1440, 0, 0)
-			c.wantOmitted("job:requests:increase30d", "its window of 30d begins before the history; it exceeds the retention")
+			c.wantOmitted("job:requests:increase30d", "its window of 30d exceeds the retention")
 			c.wantOmitted("job:requests:share30d", "its window of 30d")
 			c.wantOmitted("http_request_duration_seconds_count", "a target has")
+			c.wantOmitted(export.Incomplete+" of the namespace shop", "the export has")
+			c.wantOmitted("shop:elsewhere of the namespace shop", "it has failed: a series has another value")
 			c.wantOmitted("shop:broken of the namespace shop", "it has failed")
 			c.wantOmitted("job:requests:rate2m of the namespace shop", "a trusted rule")
 			c.wantIncomplete(420, strings.Repeat("0", 18))
 		}, exportedRules, func(c *churn) { c.flags = append(c.flags, "--export-rules=all", "--export-team-rules") })
 	})
+}
+
+func TestExportOfRuleWhoseSourceBegins(t *testing.T) {
+	t.Parallel()
+	withExport(t, func(c *churn) {
+		c.wantIncomplete(420, "000")
+		for _, n := range c.nodes {
+			n.enableSources()
+			n.restart(true)
+		}
+		c.advance(1260)
+		c.wantIncomplete(720, "111") // The window has only some of the counter's growth.
+		c.wantIncomplete(1140, "00")
+	}, func(c *churn) {
+		c.flags = append(c.flags, "--export-rules=all")
+		rule := ruleSpec{Record: "cluster:throttled:increase5m", Expr: `sum(increase(container_cpu_cfs_throttled_periods_total[5m]))`}
+		c.addRules(trustedNamespace, ruleGroup{Name: "platform", Rules: []ruleSpec{rule}})
+	})
+}
+
+func TestExportKeepsPosition(t *testing.T) {
+	t.Parallel()
+	withExport(t, func(c *churn) {
+		right := c.flags
+		c.flags = append(slices.Clone(right), "--remote-write-url=http://mistyped/")
+		c.store.down.Store(true)
+		c.restartAggregators()
+		c.advance(900)
+		_, version, _ := c.exported.Load(t.Context())
+		if err := c.exported.Save(t.Context(), nil, version); err != nil { // The ConfigMap is created anew.
+			t.Fatal(err)
+		}
+		c.advance(1000)
+		c.flags = right
+		c.store.down.Store(false)
+		c.restartAggregators()
+		c.advance(1500)
+		c.wantExported(540, 1440, "instance:node_cpu_utilisation:rate5m")
+	}, func(c *churn) { c.flags = append(c.flags, "--remote-write-initial-backfill=1m") })
 }

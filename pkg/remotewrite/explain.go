@@ -55,7 +55,7 @@ func (e *responseError) remedy() string {
 		return "The store rejects these samples, and they are not sent again. If it reports that they are out of order, too old or out of bounds, let it accept old samples (its out-of-order time window), or ignore this if it has them already. If it names a limit, raise that."
 	case e.status == http.StatusUnauthorized, e.status == http.StatusForbidden:
 		return "Check the credentials in the Secret. If the store has tenants, set --remote-write-headers (REMOTE_WRITE_HEADERS) to X-Scope-OrgID=TENANT."
-	case e.status == http.StatusNotFound, e.status == http.StatusMethodNotAllowed:
+	case e.wrongPath():
 		return "Check the path of --remote-write-url (REMOTE_WRITE_URL): /api/v1/write for Prometheus, which needs --web.enable-remote-write-receiver, and VictoriaMetrics, /api/v1/push for Mimir and Cortex, /api/v1/receive for Thanos."
 	case e.status == http.StatusTooManyRequests:
 		return "The store limits the rate. If this lasts, raise its limit, or lower --remote-write-backfill-rate (REMOTE_WRITE_BACKFILL_RATE)."

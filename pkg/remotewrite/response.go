@@ -47,13 +47,18 @@ func (e *responseError) Error() string {
 func (e *responseError) final() bool {
 	switch e.status {
 	case http.StatusBadRequest, http.StatusConflict, http.StatusUnprocessableEntity: // 409 is Thanos'
-		return true
+		return !e.wrongPath()
 	case http.StatusInternalServerError:
 		// Prometheus 2.42 returns this for a sample before its out-of-order window. The whole text must match:
 		// a store with replicas may list such a rejection beside an error that is worth retrying.
 		return e.text == "too old sample"
 	}
 	return e.tooLarge() || e.status/100 == 2
+}
+
+// wrongPath reports whether the store has no such route. VictoriaMetrics responds to that with status 400.
+func (e *responseError) wrongPath() bool {
+	return e.status == http.StatusNotFound || e.status == http.StatusMethodNotAllowed || strings.Contains(e.text, "unsupported path requested")
 }
 
 func (e *responseError) tooLarge() bool { return e.status == http.StatusRequestEntityTooLarge }

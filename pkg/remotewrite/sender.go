@@ -163,6 +163,8 @@ func (s *Sender) run(ctx context.Context) error {
 			wait = s.untilTurn()
 		case s.retried:
 			wait = s.pacer.interval(sent)
+		case s.fullBatches: // Reading takes most of the time, so idling as long could keep it behind for good.
+			wait = s.pacer.interval(sent) - time.Since(began)
 		default:
 			took := time.Since(began)
 			wait = max(s.pacer.interval(sent)-took, took) // if the store or the node is slow, idle half of the time

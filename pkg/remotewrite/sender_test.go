@@ -77,6 +77,7 @@ func TestAnswers(t *testing.T) {
 	}{
 		{400, "out of order", 75, true, "out-of-order time window", "level=WARN msg=failing"},
 		{409, "conflict", 75, true, "out-of-order time window", "status 409"},
+		{400, `unsupported path requested: "/write"`, 15, false, "Check the path", "status 400"},
 		{500, "too old sample", 75, true, "out-of-order time window", "status 500"},
 		{500, "too old sample; replica is down", 15, false, "See the store's log.", "status 500"},
 		{401, "", 15, false, "X-Scope-OrgID", "status 401"},

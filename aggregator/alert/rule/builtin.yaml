@@ -812,7 +812,7 @@ groups:
     annotations:
       summary: The long-term store lacks recent states and recorded series.
       description: The export to the store of remote write is {{ $value | humanizeDuration }} behind.
-      action: Read the cause at an aggregator's /debug/export, or in its log. Repair it within the retention, and Rollcall backfills the gap.
+      action: Read the cause at an aggregator's /debug/export, or in its log. Rollcall backfills the gap within the retention, but a new URL gets only REMOTE_WRITE_INITIAL_BACKFILL.
       link: /
 
   - alert: RollcallRulesFailing

@@ -39,6 +39,10 @@ type document struct {
 // A report is the holder's progress.
 type report struct {
 	Mark remotewrite.Mark `json:"mark"`
+	// Earlier has the marks of the stores before, newest first. After a mistyped URL is corrected, the export resumes from there.
+	Earlier [3]remotewrite.Mark `json:"earlier,omitzero"`
+	// Incomplete describes what the last batch lacked first.
+	Incomplete string `json:"incomplete,omitempty"`
 	// Error is set while requests fail, the store rejects samples, or a query fails.
 	Error string `json:"error,omitempty"`
 }
@@ -64,7 +68,8 @@ func (c *claim) isHeld() bool {
 	return c.doc.Process == c.process && time.Since(c.renewed) < holdFor
 }
 
-// read loads the document, and returns its version. A damaged document counts as empty.
+// read loads the document, and returns its version. If the document is empty or damaged, as in a ConfigMap that was
+// deleted and created again, the last known progress stays.
 func (c *claim) read(ctx context.Context) (version string, err error) {
 	content, version, err := c.store.Load(ctx)
 	if err != nil {
@@ -75,8 +80,8 @@ func (c *claim) read(ctx context.Context) (version string, err error) {
 	if doc.Format > format {
 		return "", fmt.Errorf("the position of the export has format %d, which a later version has written", doc.Format)
 	}
-	if err != nil {
-		doc = document{}
+	if err != nil || doc.Format == 0 {
+		doc = document{report: c.doc.report}
 	}
 	if doc.Process != c.doc.Process || doc.Renewals != c.doc.Renewals {
 		c.changed = time.Now()

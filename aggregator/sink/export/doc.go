@@ -10,6 +10,7 @@
 //	config.go     flags
 //	exporter.go   runs the sender while this aggregator holds the claim
 //	claim.go      the document that aggregators share
+//	marks.go      the position, for the current store and earlier ones
 //	plan.go       the queries for a batch of minutes
 //	rules.go      which recording rules are exported
 //	feed.go       the batch in progress, as the sender reads it

@@ -23,6 +23,9 @@ const (
 	pollEvery = 5 * time.Second
 	// storeTimeout limits one access to the claim.
 	storeTimeout = 5 * time.Second
+	// maxRequest is the size of a request before compression. Requests follow one another, so at an agent's size, the
+	// store's latency would limit a large cluster.
+	maxRequest = 1 << 20
 )
 
 // A Fleet describes what the history has. *fleet.Scoped implements it.
@@ -129,12 +132,13 @@ func (e *Exporter) resign(ctx context.Context) {
 func (e *Exporter) beginTerm(ctx context.Context) {
 	e.log.Info("this aggregator now sends the export")
 	ctx, cancel := context.WithCancel(ctx)
-	mark := e.claim.doc.Mark
-	t := &term{cancel: cancel, feed: newFeed(&e.cfg, e.env, mark.Sent, e.log), marks: &marks{mark: mark}}
+	inherited := e.claim.doc.report
+	t := &term{cancel: cancel, feed: newFeed(&e.cfg, e.env, inherited.Mark.Sent, e.log), marks: &marks{mark: inherited.Mark, earlier: inherited.Earlier}}
 	t.sender = remotewrite.NewSender(&e.cfg.Store, remotewrite.Options{
 		Name: "aggregator", UserAgent: "rollcall-aggregator/" + cmp.Or(e.env.Version, "devel"),
 		Feed: t.feed, Marks: t.marks, Metrics: e.metrics, Logger: e.log,
-		Interval: pollEvery, FullBatches: true, Retention: e.env.Evaluator.Retention(), Transport: e.cfg.Transport,
+		Interval: pollEvery, FullBatches: true, MaxRequest: maxRequest,
+		Retention: e.env.Evaluator.Retention(), Transport: e.cfg.Transport,
 	})
 	t.running.Go(func() { t.sender.Run(ctx) })
 	e.term.Store(t)
@@ -157,37 +161,11 @@ type term struct {
 }
 
 func (t *term) report() report {
-	r := report{Mark: t.marks.current()}
-	if err := cmp.Or(t.sender.Err(), t.feed.outcome().failure); err != nil {
+	last := t.feed.outcome()
+	r := t.marks.report()
+	r.Incomplete = last.incomplete
+	if err := cmp.Or(t.sender.Err(), last.failure); err != nil {
 		r.Error = err.Error()
 	}
 	return r
-}
-
-// marks implements [remotewrite.Marks] in memory, from where the exporter shares the mark.
-type marks struct {
-	mu   sync.Mutex
-	mark remotewrite.Mark
-}
-
-func (m *marks) current() remotewrite.Mark {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.mark
-}
-
-func (m *marks) Load(store string) (remotewrite.Mark, error) {
-	if mark := m.current(); mark.Store == store {
-		return mark, nil
-	}
-	return remotewrite.Mark{Store: store}, nil
-}
-
-// Save omits the progress within a batch, because a successor may divide the batch into other groups.
-func (m *marks) Save(mark remotewrite.Mark) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mark = mark
-	m.mark.After = nil
-	return nil
 }

@@ -64,6 +64,8 @@ type feed struct {
 type outcome struct {
 	// incomplete describes what the batch lacked first, or is empty.
 	incomplete string
+	// awaited describes what the next batch is waiting for, or is empty.
+	awaited string
 	// failure is the error of a query, other than for a team's rule.
 	failure     error
 	failedRules map[string]string
@@ -163,6 +165,9 @@ func (f *feed) load(ctx context.Context, index int) error {
 		return err
 	}
 	if p.team == "" && !f.patience.accepts(c.lacks, f.plan.last) {
+		waiting := *f.outcome()
+		waiting.awaited = c.why
+		f.last.Store(&waiting)
 		return fmt.Errorf("%w: %s", remotewrite.ErrNotYet, c.why)
 	}
 	f.lacks.add(c.lacks)
@@ -171,8 +176,8 @@ func (f *feed) load(ctx context.Context, index int) error {
 	return nil
 }
 
-// readTeam is like read, within the time for teams. A rule that fails is listed as omitted. It makes the export
-// incomplete only if other teams have used up the time, so that one tenant's mistake hides no real lack.
+// readTeam is like read, within the time for teams. A rule that fails has no wrong values, and is listed as omitted.
+// It makes the export incomplete only if other teams have used up the time, so that one tenant's mistake hides no real lack.
 func (f *feed) readTeam(ctx context.Context, p part) *content {
 	began := time.Now()
 	limit := min(teamTime, teamsTime-f.teamsTook)
@@ -183,7 +188,7 @@ func (f *feed) readTeam(ctx context.Context, p part) *content {
 	for subject, err := range c.failures {
 		f.failedRules[subject] = "it has failed: " + err.Error()
 	}
-	c.lacks = lacks{}
+	c.failures = nil
 	if ctx.Err() != nil && limit < teamTime {
 		c.note("the teams' rules have taken more than " + teamsTime.String())
 	}

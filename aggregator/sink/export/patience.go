@@ -45,14 +45,14 @@ func (l *lacks) addFailure(subject string, err error) {
 		l.failures = map[string]error{}
 	}
 	l.failures[subject] = err
-	l.note(fmt.Sprintf("%s: %v", subject, err))
 }
 
-// addResult adds what the result of a query lacks. A source that is off has no series that the store could get.
-func (l *lacks) addResult(q query, r *promql.Result) {
+// addResult adds what the result of a query lacks. A source that is off is no lack if the result is empty, because the
+// store then gets no wrong value.
+func (l *lacks) addResult(q query, r *promql.Result, isEmpty bool) {
 	covered := r.Coverage
 	covered.Uncollected = slices.DeleteFunc(slices.Clone(covered.Uncollected), func(a coverage.Absence) bool {
-		return a.IsSourceOff() || q.agentsSeries != ""
+		return (isEmpty && a.IsSourceOff()) || q.agentsSeries != ""
 	})
 	for _, m := range covered.Missing {
 		l.addNode(m.Node)

@@ -53,7 +53,7 @@ type part struct {
 type plan struct {
 	minutes
 	parts []part
-	// omitted has the reason for each recording rule that is not exported, by subject.
+	// omitted has the reason for each recording rule or kind that is not exported, by subject.
 	omitted map[string]string
 	// lacksRules is set if the history no longer, or not yet, had the window of a rule that is usually exported.
 	lacksRules bool
@@ -97,17 +97,21 @@ func (p *planner) addStates() {
 	names := map[state.Kind][]string{}
 	for _, f := range kubemetrics.Families() {
 		isSelected := !recording.IsRuleName(f.Name) || p.selects(f.Name)
-		if isSelected && p.env.Fleet.Unrecorded(f.Kind) == nil {
+		if err := p.env.Fleet.Unrecorded(f.Kind); err != nil {
+			p.omitted[statesOf(f.Kind)] = err.Error()
+		} else if isSelected {
 			names[f.Kind] = append(names[f.Kind], f.Name)
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(names)) {
 		ofKind := model.Matchers{model.OneOf(model.NameLabel, names[kind])}
 		for _, slice := range slicesOf(kind, p.env.Nodes()) {
-			p.add(query{subject: "the states of the kind " + string(kind), text: ofKind.With(slice...).Selector("")})
+			p.add(query{subject: statesOf(kind), text: ofKind.With(slice...).Selector("")})
 		}
 	}
 }
+
+func statesOf(kind state.Kind) string { return "the states of the kind " + string(kind) }
 
 const (
 	// nodesPerSlice is the number of nodes whose objects of one kind are read at a time. Their pods have about 50,000 series.

@@ -27,7 +27,10 @@ const (
 	maxTeamBytes = 16 << 20
 )
 
-var errTeamSize = fmt.Errorf("the namespace's recorded series take more than %d MiB", maxTeamBytes>>20)
+var (
+	errTeamSize  = fmt.Errorf("the namespace's recorded series take more than %d MiB", maxTeamBytes>>20)
+	errTeamLabel = errors.New("a series has another value for a label of REMOTE_WRITE_LABELS")
+)
 
 // A content holds the results of one part.
 type content struct {
@@ -52,6 +55,9 @@ func (f *feed) read(ctx context.Context, p part) *content {
 				c.mu.Lock()
 				defer c.mu.Unlock()
 				c.addFailure(q.subject, err)
+				if p.team == "" { // See [feed.readTeam].
+					c.note(fmt.Sprintf("%s: %v", q.subject, err))
+				}
 			}
 			return nil
 		})
@@ -73,6 +79,9 @@ func (f *feed) readQuery(ctx context.Context, q query, team string, c *content) 
 	all := make([]series, 0, len(matrix))
 	var bytes int
 	for _, found := range matrix {
+		if team != "" && f.contradictsCluster(found.Metric) {
+			return errTeamLabel
+		}
 		s := newSeries(found, f.plan.minutes, continued[found.Metric])
 		all = append(all, s)
 		bytes += s.bytes()
@@ -87,8 +96,18 @@ func (f *feed) readQuery(ctx context.Context, q query, team string, c *content) 
 		shard := labels.StableHash(s.labels) % shards
 		c.shards[shard] = append(c.shards[shard], s)
 	}
-	c.addResult(q, result)
+	c.addResult(q, result, len(matrix) == 0)
 	return nil
+}
+
+// contradictsCluster reports whether a series would appear in the store as one of another cluster.
+func (f *feed) contradictsCluster(l labels.Labels) bool {
+	for name, value := range f.cfg.Store.Labels.Values {
+		if l.Has(name) && l.Get(name) != value {
+			return true
+		}
+	}
+	return false
 }
 
 // evaluate evaluates an expression for the plan's minutes and for the minute before, which shows the series that have ended.

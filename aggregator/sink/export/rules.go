@@ -93,7 +93,7 @@ func (p *planner) trustedRules() (all []query) {
 		}
 		q := query{subject: name, text: named(name), recordings: p.trusted}
 		hidesScraped := recording.IsRuleName(name)
-		if (hidesScraped || !p.isScraped(&q, "", name)) && p.limitToInputs(&q, name, "") {
+		if (hidesScraped || !p.isTaken(&q, "", name)) && p.limitToInputs(&q, name, "") {
 			all = append(all, q)
 		}
 	}
@@ -118,7 +118,7 @@ func (p *planner) addTeamRules() {
 				p.omitted[q.subject] = "a trusted rule has the same name"
 				continue
 			}
-			if !p.isScraped(&q, team, name) && p.limitToInputs(&q, name, team) {
+			if !p.isTaken(&q, team, name) && p.limitToInputs(&q, name, team) {
 				queries = append(queries, q)
 			}
 		}
@@ -128,9 +128,13 @@ func (p *planner) addTeamRules() {
 	}
 }
 
-// isScraped reports whether targets have the metric of a rule too, and then lists the rule as omitted. Its query would
-// return series that agents send.
-func (p *planner) isScraped(q *query, namespace, name string) bool {
+// isTaken reports whether a rule has the name of other series in the store, and then lists the rule as omitted. If targets
+// have them, its query would return series that agents send.
+func (p *planner) isTaken(q *query, namespace, name string) bool {
+	if name == Incomplete {
+		p.omitted[q.subject] = "the export has a metric of the same name; rename the rule"
+		return true
+	}
 	scraped := p.env.Evaluator.Scraped()
 	if scraped == nil || !scraped.Has(namespace, name) {
 		return false
@@ -166,9 +170,9 @@ func (p *planner) limitToHistory(q *query, window time.Duration) bool {
 	if q.since <= p.last {
 		return true
 	}
-	why := fmt.Sprintf("its window of %s begins before the history", prommodel.Duration(window))
+	why := "the history is still too short for it"
 	if window >= p.env.Evaluator.Retention() {
-		why += "; it exceeds the retention, so give the rule to the store's ruler"
+		why = fmt.Sprintf("its window of %s exceeds the retention, so give it to the store's ruler", prommodel.Duration(window))
 	}
 	p.omitted[q.subject] = why
 	return false

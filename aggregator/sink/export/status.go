@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,12 +49,12 @@ type status struct {
 	SentUntil *time.Time `json:"sentUntil,omitempty"`
 	// Progress is set only on the sender.
 	Progress *remotewrite.Progress `json:"progress,omitempty"`
-	// NotExported lists the recording rules that the store does not get.
+	// NotExported lists the recording rules and the states that the store does not get.
 	NotExported []omission `json:"notExported"`
 }
 
 type omission struct {
-	Rule string `json:"rule"`
+	What string `json:"what"`
 	Why  string `json:"why"`
 }
 
@@ -78,21 +79,25 @@ func (e *Exporter) status() status {
 	if delay := e.delay(doc); delay > maxDelay {
 		problem("The export is %v behind.", delay.Truncate(time.Minute))
 	}
+	if doc.Incomplete != "" {
+		problem("The last export was incomplete: %s.", doc.Incomplete)
+	}
 	now := time.Now().Unix()
 	omitted := newPlan(&e.cfg, e.env, minutesIn(now-2*minute, now-minute)).omitted
 	if t := e.term.Load(); t != nil {
 		s.Progress = new(t.sender.Report("Exporting", &s.Problems))
 		last := t.feed.outcome()
-		if last.incomplete != "" {
-			problem("The last export was incomplete: %s.", last.incomplete)
+		s.SentUntil = cmp.Or(s.Progress.SentUntil, s.SentUntil) // The mark is saved with the next batch.
+		if last.awaited != "" {
+			problem("The export waits up to %v for missing data: %s.", maxWait, last.awaited)
 		}
 		maps.Copy(omitted, last.failedRules)
 	} else if doc.Error != "" {
-		problem("%s has reported: %s.", doc.Holder, doc.Error)
+		problem("%s has reported: %s. Its own page has the details.", doc.Holder, doc.Error)
 	}
 	s.NotExported = []omission{}
-	for _, rule := range slices.Sorted(maps.Keys(omitted)) {
-		s.NotExported = append(s.NotExported, omission{rule, omitted[rule]})
+	for _, subject := range slices.Sorted(maps.Keys(omitted)) {
+		s.NotExported = append(s.NotExported, omission{subject, omitted[subject]})
 	}
 	return s
 }

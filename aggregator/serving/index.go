@@ -103,6 +103,21 @@ func (x *Index) OwnerOfPod(namespace, pod string) (state.Owner, bool) {
 	return ns.pods[pod].workload.owner, true
 }
 
+// IsActive reports whether a pod exists, has not finished and is not being deleted.
+func (x *Index) IsActive(namespace, pod string) bool {
+	if x == nil {
+		return false
+	}
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	ns := x.namespaces[namespace]
+	if ns == nil || ns.pods[pod] == nil {
+		return false
+	}
+	o := ns.pods[pod].object
+	return o.Deleting == 0 && !hasFinished(o)
+}
+
 // update calls f with the lock held. The namespace exists only while it has objects.
 func (x *Index) update(name string, f func(*namespace)) {
 	if x == nil {

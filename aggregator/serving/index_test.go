@@ -132,6 +132,11 @@ func TestOldestPod(t *testing.T) {
 	if got := x.Workload("shop", deployment("web")).OldestPod; got != 3 {
 		t.Errorf("got %d, want 3", got)
 	}
+	for pod, want := range map[string]bool{"0": false, "1": false, "2": true, "3": true, "gone": false} {
+		if got := x.IsActive("shop", pod); got != want {
+			t.Errorf("pod %s is active: %t, want %t", pod, got, want)
+		}
+	}
 }
 
 func TestProbes(t *testing.T) {

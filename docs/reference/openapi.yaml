@@ -23,6 +23,15 @@ components:
       schema:
         default: false
         type: boolean
+    capacity-history:
+      description: With `false`, return only the end of the period, without points,
+        means, a trend or hours. For the present, that needs no agent.
+      example: false
+      in: query
+      name: history
+      schema:
+        default: true
+        type: boolean
     capacity-namespace:
       description: Return only the hours of this namespace, and no nodes.
       example: shop
@@ -1735,9 +1744,13 @@ components:
                 - perSecond
                 title: Traffic
                 type: object
+              trafficOutage:
+                description: Names the targets that have served its metrics of requests,
+                  and are down. `traffic` is then absent, or lacks their requests.
+                type: string
               trafficUnread:
                 description: True if it may report requests, which were not read because
-                  of `cached`, the timeout or an error.
+                  of `cached`, the timeout, an error or `trafficOutage`.
                 type: boolean
               undo:
                 description: The command that reverts that rollout, if it has probably
@@ -1768,6 +1781,10 @@ components:
           description: The types of problems that could not be checked in full.
           items:
             properties:
+              "off":
+                description: True if the only reason is an optional source that is
+                  off on all nodes.
+                type: boolean
               types:
                 description: The types of problems that may be absent.
                 items:
@@ -1783,6 +1800,10 @@ components:
             title: Unchecked
             type: object
           type: array
+        unready:
+          description: How many lack ready pods, but have no problem.
+          format: int64
+          type: integer
         warning:
           description: How many have only warnings.
           format: int64
@@ -2504,6 +2525,10 @@ components:
           description: The types that could not be checked in full.
           items:
             properties:
+              "off":
+                description: True if the only reason is an optional source that is
+                  off on all nodes.
+                type: boolean
               types:
                 description: The types of problems that may be absent.
                 items:
@@ -3909,6 +3934,7 @@ paths:
       - $ref: '#/components/parameters/capacity-namespaceLabel'
       - $ref: '#/components/parameters/capacity-namespace'
       - $ref: '#/components/parameters/capacity-node'
+      - $ref: '#/components/parameters/capacity-history'
       responses:
         "200":
           content:

@@ -160,6 +160,9 @@ func TestCapacity(t *testing.T) {
 		c.wait(noticeAfter + time.Minute)
 		c.wantResponse(http.StatusOK, `"verdict":"unknown","text":"Whether the requests fit is unknown: the pods of 1 node are missing."`, "/api/v1/capacity", "start", c.at(120), "end", c.at(480))
 		c.wantResponse(http.StatusServiceUnavailable, "node-3", "/api/v1/capacity", "window", "5m", "partial", "deny")
+		got, _ = c.capacity(nil, "history=false&nodeLabel=pool&partial=deny")
+		c.wantGroup(got.Nodes.Groups[0], "db: 1 nodes, 2000 of 4000, tight")
+		c.wantPoints(got.Nodes.All.CPU.UsedPoints, "[]")
 		got, _ = c.capacity(nil, "window=5m")
 		c.wantGroup(got.Nodes.All, ": 3 nodes, 5500 of 12000, fits")
 	}, func(c *churn) {

@@ -180,3 +180,24 @@ func TestErrorsAtProxyAreOneProblem(t *testing.T) {
 		})
 	}
 }
+
+func TestFailingRequestsOutlastTheirTarget(t *testing.T) {
+	t.Parallel()
+	const down = "the requests of shop/web are unknown, because the target of the job shop/web in the pod web-bbbbbbbb-xxx10 is down"
+	withScraping(t, func(c *churn) {
+		pods := c.release(1, "bbbbbbbb", failingRequests, nil, "node-1")
+		c.wait(8 * time.Minute)
+		pods[0].serves(func(time.Duration) string { return "{not metrics\n" })
+		for _, pause := range []time.Duration{3 * time.Minute, 9 * time.Minute} {
+			c.wait(pause)
+			for _, path := range []string{"/api/v1/health", "/api/v1/problem", "/api/v1/workload/shop/Deployment/web"} {
+				c.wantResponse(http.StatusOK, down, path)
+			}
+			c.wantAbsent("/api/v1/health", "perSecond")
+			c.wantResponse(http.StatusOK, `"alerts":["WorkloadRequestsFailing"]`, "/api/v1/problem")
+		}
+		c.release(2, "cccccccc", requests, pods, "node-1")
+		c.wait(4 * time.Minute)
+		c.wantAbsent("/api/v1/health", "failing_requests", "is down")
+	}, func(c *churn) { c.flags = append(c.flags, "--alerts") })
+}

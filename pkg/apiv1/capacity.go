@@ -1,6 +1,7 @@
 package apiv1
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -32,7 +33,7 @@ type Capacities interface {
 
 // A CapacityRequest selects a [Capacity]. Its filters and labels are optional.
 type CapacityRequest struct {
-	// Grid ends with the newest slot at the latest.
+	// Grid ends with the newest slot at the latest. If it is empty, only the fit is read.
 	capacity.Grid
 	// At is the time for which the fit is judged, in Unix seconds.
 	At                        int64
@@ -42,7 +43,7 @@ type CapacityRequest struct {
 }
 
 // capacityParameters lists the valid parameters of the capacity route.
-var capacityParameters = []string{"window", "start", "end", "step", "nodeLabel", "namespaceLabel", "namespace", "node", "partial", "timeout"}
+var capacityParameters = []string{"window", "start", "end", "step", "nodeLabel", "namespaceLabel", "namespace", "node", "history", "partial", "timeout"}
 
 // capacity serves the [Capacity] of the cluster.
 func (h *handler) capacity(c *gin.Context) {
@@ -72,6 +73,11 @@ func (h *handler) parseCapacity(c *gin.Context) (q CapacityRequest, p params, er
 		*into = v.Get(name)
 		v.Del(name)
 	}
+	withHistory, err := parseBool(cmp.Or(v.Get("history"), "true"))
+	if err != nil {
+		return q, p, query.Errorf(query.Invalid, "parameter %q: %v", "history", err)
+	}
+	v.Del("history")
 	hasBothEnds := v.Has("start") && v.Has("end")
 	if !v.Has("window") && !hasBothEnds {
 		v.Set("window", strconv.FormatInt(h.cfg.retention().WorkloadSeconds, 10))
@@ -85,6 +91,9 @@ func (h *handler) parseCapacity(c *gin.Context) (q CapacityRequest, p params, er
 	q.Timeout = p.timeout
 	q.At = max(0, min(p.to, now.Unix()))
 	q.Grid, err = capacityGrid(&p, cfg.Resolution, now)
+	if !withHistory {
+		q.From = q.To
+	}
 	return q, p, err
 }
 

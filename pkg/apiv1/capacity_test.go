@@ -36,7 +36,7 @@ func TestCapacityGrid(t *testing.T) {
 }
 
 func TestCapacityRejects(t *testing.T) {
-	for _, parameters := range []string{"nodeLabel=", "nodeLabel=a&nodeLabel=b", "namespace=shop&nodeLabel=a", "window=1d&step=15s", "start=9999999999&window=1h"} {
+	for _, parameters := range []string{"nodeLabel=", "history=perhaps", "nodeLabel=a&nodeLabel=b", "namespace=shop&nodeLabel=a", "window=1d&step=15s", "start=9999999999&window=1h"} {
 		if w := request(fleet(t), "/api/v1/capacity", parameters); w.Code != http.StatusBadRequest {
 			t.Errorf("%s: got %d %s", parameters, w.Code, w.Body)
 		}

@@ -41,6 +41,8 @@ type HealthList struct {
 	Total    int `json:"total"`
 	Critical int `json:"critical"`
 	Warning  int `json:"warning"`
+	// Unready counts the selected workloads that lack ready pods, but have no problem.
+	Unready int `json:"unready,omitempty"`
 	// RolloutsSince is the time from which rollouts are known, in Unix seconds, or 0 if none are.
 	RolloutsSince int64                `json:"rolloutsSince,omitempty"`
 	Unchecked     []problems.Unchecked `json:"unchecked,omitempty"`
@@ -71,6 +73,8 @@ type WorkloadHealth struct {
 	// Traffic is nil without known metrics of requests. TrafficUnread is set if the workload may have some that were not read.
 	Traffic       *Traffic `json:"traffic,omitempty"`
 	TrafficUnread bool     `json:"trafficUnread,omitempty"`
+	// TrafficOutage is a clause that names the targets that have served its requests' metrics, and are down.
+	TrafficOutage string `json:"trafficOutage,omitempty"`
 }
 
 // Ref returns the workload's names.

@@ -76,6 +76,7 @@ func parameters() []parameter {
 		{"namespaceLabel", "capacity", typed("string"), "team", "Add up the hours of the namespaces that have the same value of this label."},
 		{"namespace", "capacity", typed("string"), "shop", "Return only the hours of this namespace, and no nodes."},
 		{"node", "capacity", typed("string"), "node-1", "Count only this node and its pods. The result then has no `fit`."},
+		{"history", "capacity", object{"type": "boolean", "default": true}, false, "With `false`, return only the end of the period, without points, means, a trend or hours. For the present, that needs no agent."},
 		{"lowerLimits", "workload", flag, true, "Also recommend lower memory limits, and limits for containers that have none."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}

@@ -448,6 +448,7 @@
     total: The number of items before `limit` was applied.
     critical: How many of those have a critical problem.
     warning: How many have only warnings.
+    unready: How many lack ready pods, but have no problem.
     rolloutsSince: The time from which rollouts are known.
     unchecked: The types of problems that could not be checked in full.
     trafficWarnings: What the figures in `traffic` lack. `coverage` and `partial` do not concern them.
@@ -468,7 +469,8 @@
     undo: The command that reverts that rollout, if it has probably caused a problem.
     autoscalers: The autoscalers that target it.
     traffic: Its requests in the last 5 minutes. The figures are up to about a minute old.
-    trafficUnread: True if it may report requests, which were not read because of `cached`, the timeout or an error.
+    trafficUnread: True if it may report requests, which were not read because of `cached`, the timeout, an error or `trafficOutage`.
+    trafficOutage: Names the targets that have served its metrics of requests, and are down. `traffic` is then absent, or lacks their requests.
 
 - title: Problems
   about: What is wrong now.
@@ -506,6 +508,7 @@
   fields:
     types: The types of problems that may be absent.
     why: The reason. For example, a source is off, or the caller may not see nodes.
+    "off": True if the only reason is an optional source that is off on all nodes.
 
 - title: Alerting
   about: The numbers of alerts, without those of the severity `none`.

@@ -120,6 +120,8 @@ var ErrAlertsNotRestored = errors.New("this aggregator has not restored its aler
 type Unchecked struct {
 	Types []Type `json:"types"`
 	Why   string `json:"why"`
+	// Off is set if the only reason is an optional source that is off on all nodes. That is a choice, and no fault.
+	Off bool `json:"off,omitempty"`
 }
 
 // A List holds the worst problems.

@@ -1,6 +1,10 @@
 package problems
 
-import "github.com/rollcall-metrics/rollcall/pkg/state"
+import (
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
 
 // The built-in alerts about a workload's requests. They have the labels namespace, [WorkloadKindLabel] and [WorkloadLabel].
 const (
@@ -50,4 +54,9 @@ func failingRequests(f *Facts) (all []Problem) {
 		})
 	}
 	return all
+}
+
+// NamesWorkload reports whether the reason already has the namespace and the name of the workload.
+func (l RequestLack) NamesWorkload() bool {
+	return strings.Contains(l.Why, " "+l.Namespace+"/"+l.Workload+" ")
 }

@@ -98,6 +98,10 @@ func (s *Source) worstOf(all *inventory, q apiv1.HealthRequest) *apiv1.HealthLis
 			list.Critical++
 		case problems.Warning:
 			list.Warning++
+		default:
+			if w.Readiness.Lacks() {
+				list.Unready++
+			}
 		}
 		list.Workloads = append(list.Workloads, w)
 	}

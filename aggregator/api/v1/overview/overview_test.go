@@ -176,3 +176,13 @@ func TestUndoNeedsEvidence(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadyWorkloadsAreCounted(t *testing.T) {
+	c := newCluster()
+	c.deploy("whole", 2)
+	c.deploy("half", 1)
+	list, _, err := (&Source{Facts: c, Fleet: c}).Select(t.Context(), apiv1.HealthRequest{Limit: 1, Timeout: time.Minute})
+	if err != nil || list.Unready != 1 {
+		t.Errorf("got %+v and %v, want one unready workload", list, err)
+	}
+}

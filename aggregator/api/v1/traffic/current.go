@@ -39,6 +39,7 @@ type currentKey struct {
 type currentFigures struct {
 	// traffic is nil if the workload reports no requests.
 	traffic *apiv1.Traffic
+	outage  outage
 	// lacks describes the data that the queries of its namespace have lacked.
 	lacks []string
 	read  time.Time
@@ -78,7 +79,7 @@ func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHe
 		unread[w.Namespace] = append(unread[w.Namespace], w)
 	}
 	if cached {
-		return warnings.lacks
+		return warningsOf(outagesOf(all), warnings.lacks)
 	}
 	var mu sync.Mutex
 	var workers errgroup.Group
@@ -96,7 +97,16 @@ func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHe
 	}
 	_ = workers.Wait() // The workloads of a read that has panicked remain unread.
 	slices.Sort(warnings.lacks)
-	return warnings.lacks
+	return warningsOf(outagesOf(all), warnings.lacks)
+}
+
+func outagesOf(all []apiv1.WorkloadHealth) (clauses []string) {
+	for i := range all {
+		if all[i].TrafficOutage != "" {
+			clauses = append(clauses, all[i].TrafficOutage)
+		}
+	}
+	return clauses
 }
 
 // read sets and caches the traffic of some workloads of one namespace, and returns what it lacks.
@@ -110,7 +120,7 @@ func (c *Current) read(ctx context.Context, rights string, all []*apiv1.Workload
 	}
 	now := time.Now()
 	r := &reader{Inputs: c.inputs}
-	r.summarize(ctx, workloads, period.Period{From: now.Unix() - currentLength, To: now.Unix()})
+	outages := r.summarize(ctx, workloads, period.Period{From: now.Unix() - currentLength, To: now.Unix()})
 	switch {
 	case ctx.Err() != nil:
 		return nil
@@ -118,7 +128,7 @@ func (c *Current) read(ctx context.Context, rights string, all []*apiv1.Workload
 		return []string{"the metrics of requests in " + all[0].Namespace + " could not be read: " + r.err.Error()}
 	}
 	for i, w := range all {
-		figures := currentFigures{traffic: workloads[i].Traffic, lacks: r.lacks, read: now}
+		figures := currentFigures{traffic: workloads[i].Traffic, outage: outages[i], lacks: r.lacks, read: now}
 		figures.applyTo(w)
 		c.cache.Put(currentKey{rights, w.Ref()}, figures, 1)
 	}
@@ -127,7 +137,11 @@ func (c *Current) read(ctx context.Context, rights string, all []*apiv1.Workload
 
 // applyTo sets the traffic of a workload, unless it has newer figures from the search.
 func (f currentFigures) applyTo(w *apiv1.WorkloadHealth) {
-	w.TrafficUnread = false
+	w.TrafficOutage = f.outage.clause
+	w.TrafficUnread = f.outage.clause != ""
+	if f.outage.isTotal {
+		w.Traffic = nil
+	}
 	isNewer := f.traffic != nil && (w.Traffic == nil || f.traffic.To >= w.Traffic.To)
 	if isNewer {
 		w.Traffic = f.traffic

@@ -61,12 +61,15 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 	}
 	p := period.Period{From: e.began.Unix() - currentLength, To: e.began.Unix()}
 	shared := &reader{Inputs: x.inputs}
-	readings := shared.detect(ctx, all, p)
+	readings, outages := shared.detectCurrent(ctx, all, p)
 	for i, w := range all {
 		r := &reader{Inputs: x.inputs}
 		own := readings[w]
+		down := outages[w]
 		if shared.err != nil {
-			own = r.detect(ctx, all[i:i+1], p)[w]
+			readings, outages := r.detectCurrent(ctx, all[i:i+1], p)
+			own = readings[w]
+			down = outages[w]
 		}
 		if len(own) > 0 && r.err == nil {
 			e.traffic[refs[i]] = choose(slices.Clone(own)).traffic()
@@ -82,6 +85,8 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 			return e
 		case r.err != nil:
 			e.lacks[refs[i]] = "a query for the requests has failed"
+		case down.isTotal && r.threshold(w) < 1:
+			e.lacks[refs[i]] = down.clause
 		case isKnown || hasStopped:
 			e.judged[refs[i]] = nil
 		default:
@@ -99,8 +104,14 @@ func (x examiner) describe(ctx context.Context, r *reader, w *apiv1.Workload, fo
 		Namespace: w.Namespace, Workload: ownerOf(w), Since: old.Since,
 		PerSecond: found.failed / float64(found.seconds), Detail: r.describeFailure(ctx, w, found),
 	}
-	if !wasFailing && !x.isFirstCheck { // At the first check, the errors may be of any age.
-		p.Since = found.began
+	if !wasFailing {
+		began, isOlder := r.earlierOnset(ctx, w, found)
+		switch {
+		case isOlder:
+			p.Since = began
+		case !x.isFirstCheck: // At the first check, the errors may be of any age.
+			p.Since = found.began
+		}
 	}
 	switch rolledOut := x.lastRollout(ref); {
 	case rolledOut == 0, cmp.Or(p.Since, found.began)-rolledOut > rolloutReach:

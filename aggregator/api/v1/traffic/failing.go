@@ -23,6 +23,8 @@ const (
 	minExcess = 2
 	// failingLength is the time in which requests must keep failing, in seconds, if scrapes are at most 30 s apart.
 	failingLength = 195
+	// onsetParts limits the search for the start of older errors to at least 6 hours.
+	onsetParts = 6 * 3600 / minLength
 )
 
 // A partition divides the recent past into equal windows. A window needs two scrapes.
@@ -96,6 +98,36 @@ func newFailure(f feed, p period.Period, windows []*counts, threshold float64) *
 		high = high[1:]
 	}
 	return &failure{feed: f, during: p, began: p.From + window, counts: sumOf(high), seconds: window * int64(len(high))}
+}
+
+// earlierOnset reports whether the errors of a failure had begun well before the minutes that show it, as after the start of an
+// aggregator. began is then the latest time at which they can have begun, or 0 if the history does not show that.
+func (r *reader) earlierOnset(ctx context.Context, w *apiv1.Workload, of *failure) (began int64, isOlder bool) {
+	f := of.feed
+	f.counter = f.requests()
+	f.duration = ""
+	isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
+	part := max(minLength, of.began-of.during.From)
+	end := of.during.From - part // A check needs some minutes to notice errors.
+	read := func(parts int) (all []tally) {
+		r.withoutLacks(func() { all = r.tallies(ctx, f, w, period.Period{From: end - int64(parts)*part, To: end}, parts) })
+		return all
+	}
+	isHigh := func(t tally) bool { return exceeds(sumOf(t.of(isOwn)), r.threshold(w)) }
+	if !isHigh(read(1)[0]) {
+		return 0, false
+	}
+	began = end
+	for i, t := range slices.Backward(read(onsetParts)) {
+		switch {
+		case !t.isMostlyCounted(isOwn):
+			return 0, true
+		case !isHigh(t):
+			return began, true
+		}
+		began = end - int64(onsetParts-1-i)*part
+	}
+	return 0, true
 }
 
 // recentWindows returns the counts of the first partition that suits the interval of the scrapes, the oldest first, or nil.

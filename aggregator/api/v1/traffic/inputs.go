@@ -14,6 +14,7 @@ type Objects interface {
 	Workload(namespace string, owner state.Owner) serving.Workload
 	RoutedSince(namespace string, owner state.Owner) int64
 	OwnerOfPod(namespace, pod string) (state.Owner, bool)
+	IsActive(namespace, pod string) bool
 	OwnersOfBackend(naming serving.Naming, namespace, name string) []state.Ref
 	LowestThreshold() float64
 	Unknown() string

@@ -41,13 +41,20 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	r := &reader{Inputs: s.Inputs}
 	end := min(q.To, time.Now().Unix())
 	p := period.Period{From: min(q.From, end-currentLength), To: end}
+	var outages []outage
 	if isSingle {
-		s.describe(ctx, r, &result.Workloads[0], p)
+		outages = []outage{s.describe(ctx, r, &result.Workloads[0], p)}
 		r.noteUnserved(&result.Workloads[0])
 	} else {
-		r.summarize(ctx, result.Workloads, lastOf(p, currentLength))
+		outages = r.summarize(ctx, result.Workloads, lastOf(p, currentLength))
 	}
-	result.TrafficWarnings = r.lacks
+	var clauses []string
+	for _, one := range outages {
+		if one.clause != "" {
+			clauses = append(clauses, one.clause)
+		}
+	}
+	result.TrafficWarnings = warningsOf(clauses, r.lacks)
 	if r.err != nil {
 		result.TrafficFailed = true
 		result.TrafficWarnings = append(result.TrafficWarnings, "the metrics of requests could not be read: "+r.err.Error())
@@ -55,35 +62,44 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	return result, nil
 }
 
-// summarize sets the traffic of each workload.
-func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p period.Period) {
+// summarize sets the traffic of each workload, and returns their outages in the same order.
+func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p period.Period) []outage {
 	var all []*apiv1.Workload
 	for i := range workloads {
 		all = append(all, &workloads[i])
 	}
-	for w, readings := range r.detect(ctx, all, p) {
-		w.Traffic = choose(readings).traffic()
+	readings, outages := r.detectCurrent(ctx, all, p)
+	ordered := make([]outage, len(all))
+	for i, w := range all {
+		if len(readings[w]) > 0 {
+			w.Traffic = choose(readings[w]).traffic()
+		}
+		ordered[i] = outages[w]
 	}
+	return ordered
 }
 
-// describe sets the traffic of a workload and of its revisions, its charts and its verdict.
-func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p period.Period) {
+// describe sets the traffic of a workload and of its revisions, its charts and its verdict. It returns the workload's outage.
+func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p period.Period) outage {
 	current := lastOf(p, currentLength)
-	readings := r.detect(ctx, []*apiv1.Workload{w}, current)[w]
+	detected, outages := r.detectCurrent(ctx, []*apiv1.Workload{w}, current)
+	readings := detected[w]
+	down := outages[w]
 	if len(readings) > 0 {
 		w.Traffic = choose(readings).traffic()
-	} else if current != p {
+	} else if current != p || down.isTotal {
 		r.withoutLacks(func() { readings = r.detect(ctx, []*apiv1.Workload{w}, p)[w] })
 	}
 	if r.err != nil {
-		return
+		return down
 	}
 	if len(readings) == 0 {
 		r.noteUnattributed(ctx, w, nil, current)
-		if len(r.lacks) == 0 && len(w.TrafficNotes) == 0 {
+		isExplained := len(r.lacks) > 0 || len(w.TrafficNotes) > 0 || down.clause != ""
+		if !isExplained {
 			w.TrafficNotes = []string{r.whyNoTraffic(ctx, w, current)}
 		}
-		return
+		return down
 	}
 	chosen := choose(readings)
 	s.addVerdict(ctx, r, chosen, w, p)
@@ -97,6 +113,7 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p p
 		w.TrafficCharts = nil
 	}
 	r.noteChoice(w, chosen, readings)
+	return down
 }
 
 // mostFailingIn returns the reading for the chart of errors. That is the chosen reading, unless the callers have had

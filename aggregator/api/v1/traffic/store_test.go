@@ -61,6 +61,12 @@ func (o objects) OwnerOfPod(namespace, pod string) (state.Owner, bool) {
 	return state.Owner{Kind: state.KindDeployment, Name: name}, ok && namespace == "shop"
 }
 
+// IsActive is false for the pods whose names end with zzzzz, which stand for those that are being deleted.
+func (o objects) IsActive(namespace, pod string) bool {
+	_, exists := o.OwnerOfPod(namespace, pod)
+	return exists && !strings.HasSuffix(pod, "zzzzz")
+}
+
 func (o objects) OwnersOfBackend(naming serving.Naming, _, value string) (all []state.Ref) {
 	for name, w := range o {
 		if pattern := attributedPattern(w.Backends, naming); pattern != "" && model.Matching("", pattern).Matches(value) {

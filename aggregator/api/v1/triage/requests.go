@@ -79,9 +79,9 @@ func (r *run) skipLacks(all []problems.RequestLack) {
 		switch {
 		case r.facts.APIServer.UnreachableSince != 0 && lack.Namespace == "":
 			r.skip("the API server is unreachable", lack.Type)
-		case lack.Workload != "":
+		case lack.Workload != "" && !lack.NamesWorkload():
 			r.skip(lack.Why+", as for "+lack.Namespace+"/"+lack.Workload, lack.Type)
-		case lack.Namespace != "" && r.request.Namespace == "":
+		case lack.Namespace != "" && lack.Workload == "" && r.request.Namespace == "":
 			r.skip(lack.Why+", as in "+lack.Namespace, lack.Type)
 		default:
 			r.skip(lack.Why, lack.Type)

@@ -3,6 +3,7 @@ package triage
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -10,6 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
+
+// whyOff begins the reasons that agents report for a source that they do not read.
+const whyOff = "the source was off"
 
 // throttlingQuery returns the throttled share of the periods of each container for which that is a problem.
 func throttlingQuery() string {
@@ -41,7 +45,12 @@ func (r *run) readThrottling(result promql.BatchResult) {
 	}
 	nodes := fmt.Sprintf("%d of %s", lacking, obs.Count(max(lacking, total), "node"))
 	if i := slices.IndexFunc(covered.Uncollected, func(a coverage.Absence) bool { return r.needs(a.Node) }); i >= 0 {
-		r.skip("the metrics of cAdvisor are missing for "+nodes+": "+covered.Uncollected[i].Why, problems.Throttled)
+		absence := covered.Uncollected[i]
+		r.unchecked = append(r.unchecked, problems.Unchecked{
+			Types: []problems.Type{problems.Throttled},
+			Why:   "the metrics of cAdvisor are missing for " + nodes + ": " + absence.Why,
+			Off:   lacking >= total && strings.HasPrefix(absence.Why, whyOff),
+		})
 		return
 	}
 	r.skip("the metrics of cAdvisor on "+nodes+" could not be read in full", problems.Throttled)

@@ -447,3 +447,23 @@ func TestChecksWithOneReasonShareAnEntry(t *testing.T) {
 		t.Errorf("got %v, want %v", r.unchecked, want)
 	}
 }
+
+func TestSourceThatIsOffOnAllNodes(t *testing.T) {
+	for nodes, want := range map[int]bool{1: false, 2: true} {
+		synctest.Test(t, func(t *testing.T) {
+			covered := coverage.Coverage{Expected: 2, Answered: 2}
+			for i := range nodes {
+				covered.Uncollected = append(covered.Uncollected, coverage.Absence{Node: fmt.Sprint("node-", i), Why: whyOff + "; set a value"})
+			}
+			c, s := troubled(t, 2)
+			c.throttling = resultOf(nil, covered)
+			list, _, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: 5 * time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := slices.ContainsFunc(list.Unchecked, func(u problems.Unchecked) bool { return u.Off }); got != want {
+				t.Errorf("with the source off on %d nodes, got %+v", nodes, list.Unchecked)
+			}
+		})
+	}
+}

@@ -36,7 +36,7 @@ func ParsePeriod(text string, now time.Time) (start, end time.Time, _ error) {
 		return start, end, fmt.Errorf("%.100q has more than a start and an end", text)
 	}
 	start, end, err := parseEnds(ends[0], ends[1], now)
-	instant, instantErr := ParseTime(text, now)
+	_, instantErr := ParseTime(text, now)
 	offset := westernOffset.FindStringSubmatch(text)
 	if instantErr != nil || offset == nil {
 		return start, end, err
@@ -45,6 +45,8 @@ func ParsePeriod(text string, now time.Time) (start, end time.Time, _ error) {
 	if hasSeconds := offset[1] != ""; hasSeconds || err != nil {
 		return start, end, ErrNoPeriod
 	}
+	// The offset may put the time in the future, which must not move a date without a year to the year before.
+	instant, _ := parseTime(text, now, start.Add(48*time.Hour), backward) // It has been parsed above.
 	return start, end, fmt.Errorf("%q is ambiguous: write %q for a period, or %q for a time with an offset",
 		text, ends[0]+" to "+ends[1], instant.Format(time.RFC3339))
 }

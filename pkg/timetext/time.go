@@ -48,6 +48,12 @@ func ParseRange(startText, endText string, now time.Time) (start, end time.Time,
 	return start, end, startErr, endErr
 }
 
+// IsDate reports whether a text is a date without a time of day. [ParseTime] returns the start of that day.
+func IsDate(text string) bool {
+	m := calendarTime.FindStringSubmatch(strings.TrimSpace(text))
+	return m != nil && m[1] != "" && m[2] == ""
+}
+
 func isTimeOfDay(text string) bool {
 	m := calendarTime.FindStringSubmatch(strings.TrimSpace(text))
 	return m != nil && m[1] == ""

@@ -82,8 +82,11 @@ export function parseTimes(text, now) {
   const instant = ahead ? attempt(() => parsePoint(text, now)) : undefined;
   if (instant === undefined) return parseEnds(ends[0], ends[1], now);
   // Programs write seconds before an offset. A person would write them at both ends.
-  if (seconds || !attempt(() => parseEnds(ends[0], ends[1], now))) return [instant];
-  const withOffset = isoClock(instant + (parseCalendar(text, now).ahead ?? 0)) + ahead;
+  const period = seconds ? undefined : attempt(() => parseEnds(ends[0], ends[1], now));
+  if (!period) return [instant];
+  // The offset may put the time in the future, which must not move a date without a year to the year before.
+  const calendar = parseCalendar(text, now);
+  const withOffset = isoClock(find(calendar, period[0] + 2 * aDay, -1) + (calendar.ahead ?? 0)) + ahead;
   throw new TimeError(
     `“${text}” is ambiguous. Write “${ends.join(' to ')}” for a period, or “${withOffset}” for a time with an offset.`,
   );

@@ -14,6 +14,13 @@ import (
 // showPeriod is like [options.show]. If the period starts before the history, it reports where that begins.
 // build may change the period.
 func (o *options) showPeriod(ctx context.Context, p *period, build builder) error {
+	covered := func() *period {
+		if p.flags == nil {
+			return nil
+		}
+		return p
+	}
+	build = p.stated(o.now, covered, build)
 	return o.show(ctx, func(ctx context.Context, c *client.Client) (report, error) {
 		r, err := build(ctx, c)
 		if err != nil && !notFound(err) && !isAbsent(err) {

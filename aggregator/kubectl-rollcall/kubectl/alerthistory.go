@@ -23,7 +23,7 @@ func showAlertHistory(ctx context.Context, o *options, namespace func() string, 
 	if err := p.parse(o.now()); err != nil {
 		return err
 	}
-	return o.show(ctx, func(ctx context.Context, c *client.Client) (report, error) {
+	build := func(ctx context.Context, c *client.Client) (report, error) {
 		now := o.now()
 		if replay {
 			return replayAlerts(ctx, c, namespace(), p, limit, now)
@@ -47,7 +47,8 @@ func showAlertHistory(ctx context.Context, o *options, namespace func() string, 
 			return checkNamespace(ctx, c, namespace(), r), nil
 		}
 		return r, nil
-	})
+	}
+	return o.show(ctx, p.stated(o.now, func() *period { return &p }, build))
 }
 
 // An alertHistoryReport lists the alerts that fired in a period.

@@ -22,6 +22,7 @@ type capacityReport struct {
 	verdict
 
 	coverage     coverage
+	period       period
 	periodRemark string
 	now          time.Time
 }
@@ -43,10 +44,11 @@ func (r *capacityReport) tables() []table {
 }
 
 func (r *capacityReport) amountsTable() table {
-	t := table{columns: []column{
+	title := "REQUESTED is the value at the end of the period. MEAN USED is " + r.period.text(r.now) + "."
+	t := table{title: title, columns: []column{
 		{title: "GROUP"}, {title: "NODES"}, {title: "PODS", rank: 2},
-		{title: "CORES"}, {title: "REQUESTED"}, {title: "USED"}, {title: "REQUESTED, " + r.Since, rank: 3}, {title: "USED, " + r.Since, rank: onlyWide},
-		{title: "MEMORY"}, {title: "REQUESTED"}, {title: "USED"}, {title: "REQUESTED, " + r.Since, rank: 3}, {title: "USED, " + r.Since, rank: onlyWide},
+		{title: "CORES"}, {title: "REQUESTED"}, {title: "MEAN USED"}, {title: "REQUESTED, " + r.Since, rank: 3}, {title: "USED, " + r.Since, rank: onlyWide},
+		{title: "MEMORY"}, {title: "REQUESTED"}, {title: "MEAN USED"}, {title: "REQUESTED, " + r.Since, rank: 3}, {title: "USED, " + r.Since, rank: onlyWide},
 	}}
 	cells := func(of apiv1.ResourceCapacity, format func(float64) string) []string {
 		return []string{
@@ -84,7 +86,7 @@ func (r *capacityReport) largestTable() table {
 func (r *capacityReport) verdictTable() table {
 	t := table{needsHeader: true, columns: []column{{title: "GROUP"}, {title: "VERDICT"}, {title: "DETAIL", text: true}}}
 	for i, g := range r.groups() {
-		text := g.Fit.Text
+		text := closedNodes(g) + g.Fit.Text
 		grows := g.CPU.Growth != nil || g.Memory.Growth != nil
 		if i == 0 || grows {
 			text += " " + g.Trend
@@ -94,9 +96,18 @@ func (r *capacityReport) verdictTable() table {
 	return t
 }
 
+// closedNodes returns a sentence and a space if some nodes of a group take no pods, and otherwise "".
+func closedNodes(g apiv1.NodeGroup) string {
+	closed := g.Nodes - g.Schedulable
+	if closed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Cordoned or not ready: %d of %s. CORES and MEMORY include that room, but the verdict does not. ", closed, obs.Count(g.Nodes, "node"))
+}
+
 // hoursTable lists the items with the most requested CPU first.
 func (r *capacityReport) hoursTable() table {
-	t := table{columns: []column{
+	t := table{title: "The hours " + r.period.text(r.now) + ":", columns: []column{
 		{title: strings.ToUpper(cmp.Or(r.Hours.Label, "namespace"))}, {title: "NAMESPACES", rank: when(r.Hours.Label != "", 1)},
 		{title: "CORE-HOURS REQUESTED"}, {title: "USED"}, {title: "GIB-HOURS REQUESTED"}, {title: "USED"},
 	}}

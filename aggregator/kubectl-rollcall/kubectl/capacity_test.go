@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +50,7 @@ func capacityFields(r *http.Request) string {
 		result.NodesError = "The capacity of nodes, and what fits them, needs the right to see nodes."
 	case r.Form.Has("nodeLabel"):
 		full := group("data", 1, apiv1.Fit{Verdict: apiv1.PodsWait, Text: "No node of the group has room for 1 pending pod."})
+		full.Schedulable = 0
 		full.CPU.Growth = &growth.Growth{PerHour: 10}
 		full.Trend = "CPU requests have grown steadily, by 0.24 cores a day."
 		unknown := apiv1.NodeGroup{Name: apiv1.GroupUnknown, Fit: &apiv1.Fit{Verdict: apiv1.FitUnknown, Text: "Whether the requests fit is unknown."}}
@@ -80,5 +82,19 @@ func TestCapacity(t *testing.T) {
 
 	if got := call(t.Context(), false, "__complete", "capacity", "--server", server, "--node-label", ""); !strings.HasPrefix(got, "pool\nzone\n") {
 		t.Errorf("the completions of --node-label are %q", got)
+	}
+}
+
+func TestCapacityOfLargeClusterCoversAnHour(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		readsHistory := r.URL.Path == "/api/v1/capacity" && r.FormValue("history") != "false"
+		if readsHistory && r.FormValue("window") != "3600s" {
+			t.Errorf("got the request %s", r.URL)
+		}
+		fmt.Fprint(w, `{"nodes":{"all":{"nodes":501,"schedulable":501,"fit":{"verdict":"fits"}}}}`)
+	}))
+	defer server.Close()
+	if got := call(t.Context(), false, "capacity", "--server", server.URL); !strings.Contains(got, "The period is 1h") {
+		t.Errorf("got %s", got)
 	}
 }

@@ -40,9 +40,10 @@ func newEvents(o *options) *cobra.Command {
 			if err := p.parse(o.now()); err != nil {
 				return err
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				return o.listEvents(ctx, c, p.extended(aftermath, o.now()), object, all, types)
-			})
+			covered := func() *period { return new(p.extended(aftermath, o.now())) }
+			return o.show(c.Context(), p.stated(o.now, covered, func(ctx context.Context, c *client.Client) (report, error) {
+				return o.listEvents(ctx, c, *covered(), object, all, types)
+			}))
 		}}
 	p.addFlags(c, time.Hour)
 	var names []string

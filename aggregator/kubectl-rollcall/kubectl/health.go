@@ -63,16 +63,51 @@ func readyFields(r *health.Readiness) []string {
 }
 
 // readHealth returns the current state of a workload, or nil if it is gone or the aggregator cannot report it.
-func readHealth(ctx context.Context, c *client.Client, w *client.Workload) (*apiv1.WorkloadHealth, error) {
-	q := url.Values{"workload": {w.Kind + "/" + w.Name}, "cached": {"true"}}
-	resp, err := c.Get(ctx, below("health", w.Namespace), q)
+func readHealth(ctx context.Context, c *client.Client, namespace string, w state.Owner) (*apiv1.WorkloadHealth, error) {
+	all, err := listHealth(ctx, c, namespace, url.Values{"workload": {string(w.Kind) + "/" + w.Name}})
+	if len(all) == 0 {
+		return nil, err
+	}
+	return &all[0], nil
+}
+
+// listHealth returns the current workloads that a query selects, without reading their requests.
+func listHealth(ctx context.Context, c *client.Client, namespace string, q url.Values) ([]apiv1.WorkloadHealth, error) {
+	q.Set("cached", "true")
+	q.Set("limit", strconv.Itoa(maxWorkloads))
+	resp, err := c.Get(ctx, below("health", namespace), q)
 	if e, refused := errors.AsType[*client.Error](err); refused && e.Status == http.StatusNotFound { // Earlier releases lack the route.
 		return nil, nil
 	}
-	if err != nil || len(resp.Health) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	return &resp.Health[0], nil
+	return resp.Health, nil
+}
+
+// currentKinds returns the kinds of the existing workloads that have a name. Unlike a ranking, it finds those without samples.
+func currentKinds(ctx context.Context, c *client.Client, namespace, name string) (kinds []state.Kind, _ error) {
+	all, err := listHealth(ctx, c, namespace, url.Values{"q": {namespace + "/" + name}})
+	for _, w := range all {
+		if w.Name == name {
+			kinds = append(kinds, w.Kind)
+		}
+	}
+	return kinds, err
+}
+
+// scaledWorkload returns the workload that an autoscaler scales.
+func scaledWorkload(ctx context.Context, c *client.Client, namespace, autoscaler string) (state.Owner, error) {
+	all, err := listHealth(ctx, c, namespace, url.Values{})
+	if err != nil {
+		return state.Owner{}, err
+	}
+	for _, w := range all {
+		if slices.ContainsFunc(w.Autoscalers, func(a health.Autoscaler) bool { return a.Name == autoscaler }) {
+			return state.Owner{Kind: w.Kind, Name: w.Name}, nil
+		}
+	}
+	return state.Owner{}, fmt.Errorf("no known workload in the namespace %s has the autoscaler %s; see kubectl rollcall health -n %[1]s", namespace, autoscaler)
 }
 
 // workloadState returns the lines with which the report of a workload begins. current may be nil.

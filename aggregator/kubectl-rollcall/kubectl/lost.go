@@ -49,13 +49,33 @@ func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 
 // unwatchedRemarks describes the first few periods without states, and counts the others.
 func unwatchedRemarks(c client.Coverage, zone *time.Location) (lines []string) {
-	for _, u := range c.Unwatched[:min(len(c.Unwatched), namedInRemark)] {
+	joined := joinKinds(c.Unwatched)
+	for _, u := range joined[:min(len(joined), namedInRemark)] {
 		lines = append(lines, fmt.Sprintf("The states of %s from %s to %s are incomplete: %s.", u.Subject(), moment(u.From, zone), moment(u.To, zone), u.Why))
 	}
-	if total := len(c.Unwatched) + c.UnwatchedNotListed; total > len(lines) {
+	if total := len(joined) + c.UnwatchedNotListed; total > len(lines) {
 		lines = append(lines, fmt.Sprintf("In total, the states of %d periods are incomplete.", total))
 	}
 	return lines
+}
+
+// joinKinds joins the overlapping periods of different kinds that have the same reason, such as an outage of the API server.
+func joinKinds(all []covered.Absence) (joined []covered.Absence) {
+	for _, u := range all {
+		i := slices.IndexFunc(joined, func(other covered.Absence) bool {
+			areKinds := u.Kind != "" && other.Kind != "" && u.Kind != other.Kind
+			overlap := u.From <= other.To && other.From <= u.To
+			return areKinds && overlap && u.Why == other.Why
+		})
+		if i < 0 {
+			joined = append(joined, u)
+			continue
+		}
+		joined[i].Kind += ", " + u.Kind
+		joined[i].From = min(joined[i].From, u.From)
+		joined[i].To = max(joined[i].To, u.To)
+	}
+	return joined
 }
 
 // moment formats a time in Unix seconds.

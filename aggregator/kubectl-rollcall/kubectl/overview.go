@@ -15,12 +15,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // maxWorkloads is the most that the API returns.
 const maxWorkloads = 1000
+
+// healthPatience is how long the command waits for the requests by default. It prints nothing until then.
+const healthPatience = 5 * time.Second
 
 // newHealth returns the command that lists the current state of workloads.
 func newHealth(o *options) *cobra.Command {
@@ -37,15 +41,14 @@ func newHealth(o *options) *cobra.Command {
 				return fmt.Errorf("--limit %d: must be from 1 to %d", limit, maxWorkloads)
 			}
 			namespace := o.selectedNamespace(all)
-			q := url.Values{"limit": {fmt.Sprint(limit)}, "q": {strings.ToLower(search)}, "timeout": {"30s"}}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				resp, err := c.Get(ctx, below("health", namespace), q)
+				resp, err := searchHealth(ctx, c, namespace, search, limit, o.connection.healthTimeout())
 				if err != nil {
 					return nil, err
 				}
 				covered := coverage{current: resp.Coverage}
 				return &overview{
-					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, RolloutsSince: resp.RolloutsSince,
+					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, Unready: resp.Unready, RolloutsSince: resp.RolloutsSince,
 					Unchecked: resp.Unchecked, TrafficWarnings: resp.TrafficWarnings,
 					verdict: covered.verdict(), coverage: covered, namespace: namespace, search: search, now: o.now(),
 				}, nil
@@ -53,9 +56,61 @@ func newHealth(o *options) *cobra.Command {
 		}}
 	fs := c.Flags()
 	fs.BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster, as without -n")
-	fs.StringVar(&search, "search", "", "list only the workloads with this text in namespace/name")
+	fs.StringVar(&search, "search", "", "list only the workloads with this text in namespace/name, or KIND/NAME")
 	fs.UintVar(&limit, "limit", 100, "the most workloads to list")
 	return c
+}
+
+// healthTimeout returns the server's time limit for the health. Requests that are not read by then are reported as unknown.
+func (c *connection) healthTimeout() time.Duration {
+	if c.requestTimeout == 0 {
+		return healthPatience
+	}
+	return max(time.Second, min(c.requestTimeout*9/10, query.LongTimeout)) // The response needs the last tenth.
+}
+
+// searchHealth lists the workloads that have a text in namespace/name. If none has, the text may be KIND/NAME.
+func searchHealth(ctx context.Context, c *client.Client, namespace, text string, limit uint, timeout time.Duration) (*client.Response, error) {
+	q := url.Values{"limit": {fmt.Sprint(limit)}, "q": {strings.ToLower(text)}, "timeout": {seconds(timeout)}}
+	resp, err := c.Get(ctx, below("health", namespace), q)
+	if err != nil || resp.Total > 0 {
+		return resp, err
+	}
+	wanted, invalid := parseObject(text)
+	if invalid != nil {
+		return resp, nil //nolint:nilerr // The text is only a part of a name.
+	}
+	q.Set("q", strings.ToLower(wanted.Name))
+	q.Set("limit", fmt.Sprint(maxWorkloads))
+	named, err := c.Get(ctx, below("health", namespace), q)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range named.Health {
+		if !strings.EqualFold(string(w.Kind), string(wanted.Kind)) || !strings.Contains(w.Name, q.Get("q")) {
+			continue
+		}
+		resp.Health = append(resp.Health, w)
+		switch {
+		case w.Severity() == problems.Critical:
+			resp.Critical++
+		case w.Severity() == problems.Warning:
+			resp.Warning++
+		case w.Readiness.Lacks():
+			resp.Unready++
+		}
+	}
+	resp.Total = len(resp.Health)
+	resp.Health = resp.Health[:min(resp.Total, int(limit))]
+	if resp.Total > 0 {
+		resp.TrafficWarnings = named.TrafficWarnings
+	}
+	return resp, nil
+}
+
+// unreadyRemark describes the workloads that lack ready pods without having a problem.
+func unreadyRemark(count int) string {
+	return "Ready pods are lacking in " + obs.Count(count, "workload") + " without a problem."
 }
 
 // An overview is a report of the workloads that are worst off. Its fields are those of [apiv1.HealthList].
@@ -64,6 +119,7 @@ type overview struct {
 	Total           int                    `json:"total"`
 	Critical        int                    `json:"critical"`
 	Warning         int                    `json:"warning"`
+	Unready         int                    `json:"unready,omitempty"`
 	RolloutsSince   int64                  `json:"rolloutsSince,omitempty"`
 	Unchecked       []problems.Unchecked   `json:"unchecked,omitempty"`
 	TrafficWarnings []string               `json:"trafficWarnings,omitempty"`
@@ -83,9 +139,9 @@ func (r *overview) objects() (all []namedObject) {
 }
 
 func (r *overview) tables() []table {
-	t := table{columns: []column{
+	t := table{isWholeInPipe: true, columns: []column{
 		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "WORKLOAD"}, {title: "PROBLEM"}, {title: "READY"},
-		{title: "REQUESTS/S", rank: 4}, {title: "ERRORS", rank: 1, forScripts: true}, {title: "P95", rank: 3}, {title: "RESTARTS", rank: 2},
+		{title: "REQUESTS/S", rank: 2}, {title: "ERRORS", rank: 1, forScripts: true}, {title: "P95", rank: 3}, {title: "RESTARTS", rank: 4},
 		{title: "ROLLOUT", rank: 5}, {title: "AUTOSCALER", rank: 6}, {title: "VERSION", rank: 7}, {title: "SEVERITY", rank: onlyWide},
 	}}
 	for i := range r.Items {
@@ -113,7 +169,11 @@ func problemCell(all []problems.Problem) string {
 func trafficCells(w *apiv1.WorkloadHealth) []string {
 	switch t := w.Traffic; {
 	case t != nil:
-		return []string{perSecond(t.PerSecond), figure(t.ErrorRatio, apiv1.FormatRatio), t.P95Bound + figure(t.P95, apiv1.FormatSeconds)}
+		rate := perSecond(t.PerSecond)
+		if w.TrafficOutage != "" {
+			rate = ">" + rate
+		}
+		return []string{rate, figure(t.ErrorRatio, apiv1.FormatRatio), t.P95Bound + figure(t.P95, apiv1.FormatSeconds)}
 	case w.TrafficUnread:
 		return []string{"?", "?", "?"}
 	}
@@ -158,9 +218,13 @@ func (r *overview) remarks() (lines []string) {
 	case r.Total == 0:
 		lines = append(lines, "No workload is known in "+scope(r.namespace)+".")
 	}
-	unread := slices.DeleteFunc(slices.Clone(r.Items), func(w apiv1.WorkloadHealth) bool { return !w.TrafficUnread })
+	if r.Unready > 0 {
+		lines = append(lines, unreadyRemark(r.Unready))
+	}
+	// The warnings describe the outages.
+	unread := slices.DeleteFunc(slices.Clone(r.Items), func(w apiv1.WorkloadHealth) bool { return !w.TrafficUnread || w.TrafficOutage != "" })
 	if len(unread) > 0 {
-		lines = append(lines, "The requests of "+obs.Count(len(unread), "workload")+" could not be read.")
+		lines = append(lines, "The requests of "+obs.Count(len(unread), "workload")+" could not be read. To wait longer, set --request-timeout.")
 	}
 	for _, warning := range r.TrafficWarnings {
 		lines = append(lines, "Some requests may be missing: "+warning+".")

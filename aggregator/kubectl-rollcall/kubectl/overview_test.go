@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -22,16 +24,35 @@ func healthServer(t *testing.T) string {
 		"traffic":{"perSecond":75,"errorRatio":0.04,"p95":2.5,"p95Bound":">"}}`, now.Unix()-60, now.Unix()-3600)
 	const others = `{"namespace":"shop","kind":"Rollout","name":"unknown","trafficUnread":true,"autoscalers":[{"name":"a","trouble":"cannot scale"}]},
 		{"namespace":"data","kind":"Job","name":"=import","restarts":0}`
+	const noPods = `{"namespace":"shop","kind":"Deployment","name":"nopods","readiness":{"ready":0,"desired":3},
+		"problems":[{"type":"no_ready_pod","severity":"critical","detail":"No pod is ready."}]}`
+	const down = `{"kind":"Deployment","name":"half","readiness":{"ready":2,"desired":10},"traffic":{"perSecond":5},"trafficUnread":true,"trafficOutage":"one is down"},
+		{"kind":"Deployment","name":"mute","trafficUnread":true,"trafficOutage":"all are down"}`
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/health", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"health":[%s,%s],"total":5,"warning":1,"unchecked":[{"types":["throttled"],"why":"its source is off"}],%s}`, checkout, others, whole)
 	})
 	mux.HandleFunc("GET /api/v1/health/{namespace}", func(w http.ResponseWriter, r *http.Request) {
-		if r.FormValue("workload") == "Deployment/checkout" {
+		selector := r.FormValue("workload") + r.FormValue("q")
+		isOfShop := r.PathValue("namespace") == "shop"
+		switch {
+		case isOfShop && slices.Contains([]string{"Deployment/checkout", "checkout", ""}, selector):
 			fmt.Fprintf(w, `{"health":[%s],"total":1,%s}`, checkout, whole)
-		} else {
+		case selector == "Deployment/nopods", selector == "shop/nopods":
+			fmt.Fprintf(w, `{"health":[%s],"total":1,%s}`, noPods, whole)
+		case r.PathValue("namespace") == "down":
+			fmt.Fprintf(w, `{"health":[%s],"total":2,"unready":1,"trafficWarnings":["the targets are down"],%s}`, down, whole)
+		default:
 			fmt.Fprintf(w, `{"health":[],%s}`, whole)
 		}
+	})
+	mux.HandleFunc("GET /api/v1/problem/down", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"problems":[],"unchecked":[{"types":["throttled"],"why":"its source is off","off":true}],%s}`, whole)
+	})
+	mux.HandleFunc("GET /api/v1/top/workloads", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"items":[],%s}`, whole) })
+	mux.HandleFunc("GET /api/v1/workload/shop/Deployment/nopods", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, `{"error":{"code":"not_found","message":"it had no pod"}}`)
 	})
 	mux.HandleFunc("GET /api/v1/workload/shop/Deployment/checkout", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"workloads":[{"namespace":"shop","kind":"Deployment","name":"checkout","readiness":{"ready":2,"desired":3}}],%s}`, whole)
@@ -62,9 +83,20 @@ func TestHealth(t *testing.T) {
 	for _, line := range []string{
 		"health", "health -o wide", "health -o csv", "health --no-headers", "health -o name", "health -n nope", "health -n shop --search X", "health --limit 0",
 		"workload deploy/checkout -n shop --since 1h", "workload deploy/checkout -n shop --since 1h --at 03:12",
+		"workload nopods -n shop", "workload deploy/nopods -n shop", "workload deploy/nopods -n shop -o patch",
+		"workload hpa/checkout -n shop --since 1h", "workload hpa/none -n shop", "health -n shop --search deploy/checkout", "health -n shop --search sts/checkout",
+		"health -n down", "problems -n down",
 	} {
 		fmt.Fprintln(&all, "\n# kubectl rollcall", line)
 		all.WriteString(call(t.Context(), false, append(strings.Fields(line), "--server", server)...))
 	}
 	golden.Compare(t, "health.txt", all.String())
+}
+
+func TestHealthTimeout(t *testing.T) {
+	for flag, want := range map[time.Duration]time.Duration{0: 5 * time.Second, time.Minute: 54 * time.Second, time.Hour: 2 * time.Minute} {
+		if got := (&connection{requestTimeout: flag}).healthTimeout(); got != want {
+			t.Errorf("with --request-timeout %v, got %v, want %v", flag, got, want)
+		}
+	}
 }

@@ -1,9 +1,11 @@
 package kubectl
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -17,6 +19,9 @@ import (
 
 // lookBack is how far the node and pod commands search for something that is gone.
 const lookBack = 30 * 24 * time.Hour
+
+// shortNumber matches the numbers that would be Unix seconds before 1974.
+var shortNumber = regexp.MustCompile(`^ *\d{1,8} *$`)
 
 // A period is the time range that a command covers.
 type period struct {
@@ -55,6 +60,9 @@ func (p *period) parse(now time.Time) error {
 
 // parseAt parses the flag --at. A range that has begun may end in the future, and then ends now.
 func (p *period) parseAt(now time.Time) error {
+	if shortNumber.MatchString(p.at) {
+		return fmt.Errorf("--at %s is too small for Unix seconds; write a time of day as 03:12, and a date as %s", p.at, now.Format(time.DateOnly))
+	}
 	start, end, err := timetext.ParsePeriod(p.at, now)
 	p.isRange = !errors.Is(err, timetext.ErrNoPeriod)
 	if !p.isRange {
@@ -103,6 +111,27 @@ func (p period) startsBefore(t int64, now time.Time) bool {
 func (p period) text(now time.Time) string {
 	end := p.until(now)
 	return "between " + end.Add(-p.since).Format(time.DateTime) + " and " + end.Format(time.DateTime)
+}
+
+// stated adds a remark to the reports of build if --at is only a date, which may be meant as the whole day. covered returns the
+// period of a report, or nil if the report is of one time.
+func (p *period) stated(now func() time.Time, covered func() *period, build builder) builder {
+	if !timetext.IsDate(p.at) {
+		return build
+	}
+	return func(ctx context.Context, c *client.Client) (report, error) {
+		r, err := build(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		start := p.until(now())
+		during := covered()
+		if during == nil {
+			return remarked{r, fmt.Sprintf("--at %s is the start of that day, %s.", p.at, start.Format(time.DateTime))}, nil
+		}
+		const text = `--at %s is the start of that day, so the period is %s. For the whole day, use --at "%s 00:00 to 24:00".`
+		return remarked{r, fmt.Sprintf(text, p.at, during.text(now()), start.Format(time.DateOnly))}, nil
+	}
 }
 
 // extended returns a period with the same start that ends later, but not after now. A range stays as it is.

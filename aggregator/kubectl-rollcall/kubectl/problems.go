@@ -69,10 +69,17 @@ func readProblems(ctx context.Context, c *client.Client, namespace string, now t
 	if err != nil {
 		return nil, err
 	}
+	var unready int
+	if resp.Total == 0 && !resp.NoPods {
+		// This only adds a remark, and earlier releases lack the route.
+		if all, err := c.Get(ctx, below("health", namespace), url.Values{"limit": {"1"}, "cached": {"true"}}); err == nil {
+			unready = all.Unready
+		}
+	}
 	covered := coverage{current: resp.Coverage}
 	return &problemReport{
 		Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, NoPods: resp.NoPods, Alerting: resp.Alerting,
-		verdict: covered.verdict(), coverage: covered, namespace: namespace, now: now,
+		verdict: covered.verdict(), coverage: covered, namespace: namespace, unready: unready, now: now,
 	}, nil
 }
 
@@ -87,7 +94,9 @@ type problemReport struct {
 
 	coverage  coverage
 	namespace string
-	now       time.Time
+	// unready is set only if there is no problem.
+	unready int
+	now     time.Time
 }
 
 // check returns an error unless the report shows that no problem has at least a severity.
@@ -162,10 +171,13 @@ func (r *problemReport) remarks() (lines []string) {
 		lines = append(lines, noPods(r.namespace))
 	case r.Total == 0 && slices.ContainsFunc(r.Unchecked, isMainCheck):
 		lines = append(lines, "The main checks could not run, so there may be problems.")
-	case r.Total == 0 && (len(r.Unchecked) > 0 || r.coverage.mayHide()):
+	case r.Total == 0 && (slices.ContainsFunc(r.Unchecked, hasFailed) || r.coverage.mayHide()):
 		lines = append(lines, "The check is incomplete. No problems were found in what could be checked.")
 	case r.Total == 0:
 		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
+	}
+	if r.unready > 0 {
+		lines = append(lines, unreadyRemark(r.unready)+" See: kubectl rollcall health")
 	}
 	lines = append(lines, uncheckedRemarks(r.Unchecked)...)
 	if a := r.Alerting; a != nil && a.Pending > 0 {
@@ -183,10 +195,17 @@ func uncheckedRemarks(all []problems.Unchecked) (lines []string) {
 		for _, t := range u.Types {
 			types = append(types, string(t))
 		}
-		lines = append(lines, fmt.Sprintf("Not fully checked (%s): %s", strings.Join(types, ", "), sentence(u.Why)))
+		lead := "Not fully checked"
+		if u.Off {
+			lead = "An optional check is off"
+		}
+		lines = append(lines, fmt.Sprintf("%s (%s): %s", lead, strings.Join(types, ", "), sentence(u.Why)))
 	}
 	return lines
 }
+
+// hasFailed reports whether a check is incomplete although it is on.
+func hasFailed(u problems.Unchecked) bool { return !u.Off }
 
 // isMainCheck reports whether the states of pods could not be checked.
 func isMainCheck(u problems.Unchecked) bool { return slices.Contains(u.Types, problems.CrashLoop) }

@@ -44,7 +44,14 @@ func newQuery(o *options) *cobra.Command {
 			if err := q.parseFlags(); err != nil {
 				return err
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return q.run(ctx, c, args[0]) })
+			covered := func() *period {
+				if !q.hasLength() {
+					return nil
+				}
+				return &q.period
+			}
+			build := func(ctx context.Context, c *client.Client) (report, error) { return q.run(ctx, c, args[0]) }
+			return o.show(c.Context(), q.stated(o.now, covered, build))
 		},
 	}
 	q.addFlags(c, time.Hour)

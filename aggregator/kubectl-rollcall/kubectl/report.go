@@ -114,7 +114,7 @@ func (o *options) write(r report) (err error) {
 
 // tableLines returns the tables of a report, with an empty line between them.
 func (o *options) tableLines(r report) (lines []string) {
-	l := layout{width: pipeWidth, wide: o.output == "wide", bare: o.noHeaders}
+	l := layout{width: pipeWidth, isPipe: o.terminal == nil, wide: o.output == "wide", bare: o.noHeaders}
 	if o.terminal != nil {
 		l.width, _ = o.terminal()
 	}

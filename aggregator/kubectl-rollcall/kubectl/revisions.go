@@ -61,6 +61,9 @@ func (o *options) splitNamespace(ctx context.Context, c *client.Client, selected
 		return selected, text, nil
 	}
 	kinds, err = workloadKinds(ctx, c, prefix, name, p)
+	if err == nil && len(kinds) == 0 {
+		kinds, err = currentKinds(ctx, c, prefix, name)
+	}
 	if err != nil && !isForbidden(err) {
 		return "", "", err
 	}
@@ -75,12 +78,15 @@ func isForbidden(err error) bool {
 	return ok && e.Status == http.StatusForbidden
 }
 
-// findWorkload returns the path of a workload. Its name needs no kind if it is unique.
-func findWorkload(ctx context.Context, c *client.Client, namespace, name string, p period) (string, error) {
+// findWorkload returns the workload that a text names. Its name needs no kind if it is unique. An autoscaler stands for its target.
+func findWorkload(ctx context.Context, c *client.Client, namespace, name string, p period) (none state.Owner, _ error) {
 	if !strings.Contains(name, "/") {
 		kinds, err := workloadKinds(ctx, c, namespace, name, p)
+		if err == nil && len(kinds) == 0 {
+			kinds, err = currentKinds(ctx, c, namespace, name)
+		}
 		if err != nil {
-			return "", err
+			return none, err
 		}
 		var found []string
 		for _, kind := range kinds {
@@ -88,21 +94,25 @@ func findWorkload(ctx context.Context, c *client.Client, namespace, name string,
 		}
 		switch len(found) {
 		case 0:
-			return "", absentError(fmt.Sprintf("no workload %s is known in the namespace %s in that period; omit the name to list all", name, namespace))
+			return none, absentError(fmt.Sprintf("no workload %s is known in the namespace %s in that period; omit the name to list all", name, namespace))
 		case 1:
 			name = found[0]
 		default:
-			return "", fmt.Errorf("%s is ambiguous: name one of %s", name, strings.Join(found, ", "))
+			return none, fmt.Errorf("%s is ambiguous: name one of %s", name, strings.Join(found, ", "))
 		}
 	}
 	w, err := parseObject(name)
 	if err != nil {
-		return "", err
+		return none, err
 	}
-	if err := checkOwner(ctx, c, namespace, w, p); err != nil {
-		return "", err
+	if w.Kind == state.KindAutoscaler {
+		return scaledWorkload(ctx, c, namespace, w.Name)
 	}
-	return below("workload", namespace) + "/" + url.PathEscape(string(w.Kind)) + "/" + url.PathEscape(w.Name), nil
+	return w, checkOwner(ctx, c, namespace, w, p)
+}
+
+func workloadPath(namespace string, w state.Owner) string {
+	return below("workload", namespace) + "/" + url.PathEscape(string(w.Kind)) + "/" + url.PathEscape(w.Name)
 }
 
 // checkOwner returns an error if the pods of a ReplicaSet or a Job count for its owner. Their names begin with its own.
@@ -125,7 +135,13 @@ func checkOwner(ctx context.Context, c *client.Client, namespace string, w state
 	return nil
 }
 
+// isWithoutHistory reports whether the workload exists, but none of its pods is known in the period.
+func (r *revisions) isWithoutHistory() bool { return len(r.Items) == 0 && r.Health != nil }
+
 func (r *revisions) tables() []table {
+	if r.isWithoutHistory() {
+		return workloadState(&client.Workload{Kind: string(r.Health.Kind), Name: r.Health.Name, Readiness: r.Health.Readiness}, r.Health, r.now)
+	}
 	if len(r.Items) == 0 {
 		return nil
 	}
@@ -200,6 +216,10 @@ func tag(image string) string {
 }
 
 func (r *revisions) remarks() (lines []string) {
+	if r.isWithoutHistory() {
+		text := fmt.Sprintf("No pod of %s is known on any node %s.", reference(r.Health.Kind, r.Health.Name), r.period.text(r.now))
+		return append([]string{text}, r.coverage.remarks(r.now.Location())...)
+	}
 	for _, w := range r.Items {
 		if w.RevisionsNotListed > 0 {
 			lines = append(lines, fmt.Sprintf("%d earlier revisions are not listed.", w.RevisionsNotListed))

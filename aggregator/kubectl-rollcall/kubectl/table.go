@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode"
@@ -29,6 +30,8 @@ type table struct {
 	rows    [][]string
 	// needsHeader omits the table for the scripts that use --no-headers, which would mistake its rows for those of another.
 	needsHeader bool
+	// isWholeInPipe keeps all ranked columns if the output is no terminal.
+	isWholeInPipe bool
 }
 
 // A column describes one cell of each row.
@@ -66,6 +69,8 @@ func when(applies bool, rank int) int {
 type layout struct {
 	// width is in characters.
 	width int
+	// isPipe is set if the output is no terminal, so that the width is only a convention.
+	isPipe bool
 	// wide selects all columns, and one line for each row.
 	wide bool
 	// bare omits titles and headers, and prints one line for each row. Without a header, columns must not
@@ -78,6 +83,9 @@ type layout struct {
 func (l layout) lines(t table) (header string, rows []string) {
 	if len(t.rows) == 0 || t.needsHeader && l.bare {
 		return "", nil
+	}
+	if l.isPipe && t.isWholeInPipe {
+		l.width = math.MaxInt
 	}
 	t = l.shorten(t)
 	widths := l.widths(t)

@@ -78,23 +78,35 @@ func newWorkloads(o *options) *cobra.Command {
 				}
 				namespace := namespace // With --watch, each refresh resolves the name again.
 				path := below("workload", namespace)
+				var named state.Owner
 				if len(args) > 0 {
 					var name string
 					namespace, name, err = o.splitNamespace(ctx, c, namespace, args[0], p)
 					if err != nil {
 						return nil, err
 					}
-					path, err = findWorkload(ctx, c, namespace, name, p)
+					named, err = findWorkload(ctx, c, namespace, name, p)
 					if err != nil {
 						return nil, err
 					}
+					path = workloadPath(namespace, named)
 				}
 				q := p.query()
 				if lowerLimits {
 					q.Set("lowerLimits", "true")
 				}
+				var current *apiv1.WorkloadHealth
+				showsState := len(args) > 0 && by == "" && p.at == ""
+				if showsState {
+					if current, err = readHealth(ctx, c, namespace, named); err != nil {
+						return nil, err
+					}
+				}
 				resp, err := c.Get(ctx, path, q)
-				if err != nil {
+				hasOnlyState := notFound(err) && current != nil && o.output != "patch"
+				if hasOnlyState { // The aggregator returns that error only if no node is missing.
+					resp = &client.Response{Workloads: []client.Workload{}, Coverage: client.Coverage{Complete: true}}
+				} else if err != nil {
 					return nil, err
 				}
 				covered := coverage{history: resp.Coverage}
@@ -109,11 +121,7 @@ func newWorkloads(o *options) *cobra.Command {
 					return parts, parts.compare(ctx, c, path, r, explicit)
 				}
 				if len(args) > 0 {
-					one := &revisions{workloads: r, Rule: resp.RecommendationRule, byRevision: byRevision}
-					if p.at == "" && len(r.Items) > 0 {
-						one.Health, err = readHealth(ctx, c, &r.Items[0])
-					}
-					return one, err
+					return &revisions{workloads: r, Rule: resp.RecommendationRule, Health: current, byRevision: byRevision}, nil
 				}
 				r.order(sort)
 				return r, nil

@@ -7,8 +7,10 @@ func testCapacity(b *tab, s *story) {
 	u := visit(b, s.page)
 	u.follow("#views a", "Capacity")
 	b.shows("#fit", "Pods lack a node", "No node has room for 1 pending pod", "Largest pod that fits")
-	b.shows("#capacity-nodes", "allocatable", "requested", "used by pods", "It ignores taints, affinities")
+	b.shows("#capacity-nodes", "allocatable, ready or not", "requested", "used by pods", "It ignores taints, affinities")
 	b.shows("#capacity-hours tbody", "shop", "kube-system")
+
+	await(b, `performance.getEntriesByType("resource").find(({name}) => name.includes("v1/capacity")).name.includes("history=false")`, true)
 
 	choose := func(option, label string) {
 		eval[any](b, `document.getElementById("`+option+`").focus()`)
@@ -25,9 +27,12 @@ func testCapacity(b *tab, s *story) {
 	await(b, `location.hash.includes("group=data")`, true)
 	b.pictures("story-capacity")
 
+	visit(b, s.replacing(`"expected":`, `"expected":100`)+"/#/health")
+	await(b, `[...document.querySelectorAll("#views a")].find(a => a.textContent === "Capacity").hash`, "#/capacity")
+
 	visit(b, s.page+"/#/node/node-2")
 	b.shows("#requests", "of 3.92 cores", "of 15.0 GiB")
-	b.shows("main", "mean latency of a request", "vda write", "No data on dropped packets")
+	b.shows("main", "mean latency of a request", "vda write", "packets dropped per second")
 
 	b.open(s.tenants + "/#/capacity")
 	await(b, heading, "Sign in")

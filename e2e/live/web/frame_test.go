@@ -93,7 +93,8 @@ func testStoryTenant(b *tab, s *story) {
 	await(b, heading, "Sign in")
 	eval[any](b, `document.querySelector("main input").value = "shop"; `+submitted)
 	await(b, heading+`.startsWith("Namespaces")`, true)
-	b.shows("#summary", "Running pods", "CPU")
+	await(b, text("#summary")+`.includes("Running pods")`, true)
+	b.shows("#summary", "CPU")
 	await(b, text("#summary")+`.includes("Nodes")`, false)
 	rollout := s.incident("rollout")
 	for view, want := range map[string]string{

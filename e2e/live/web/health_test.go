@@ -25,6 +25,10 @@ func testHealth(b *tab, s *story) {
 	b.shows("#problems", "Failing requests")
 	await(b, text("#undo"), "")
 
+	visit(b, s.replacing(`"critical":3,`, `"critical":3,"unready":2,`)+"/#/health")
+	b.shows("#verdict", "2 more lack ready pods")
+	await(b, `document.querySelector("#health td[data-empty]").textContent`, "–")
+
 	// A table with only the first workloads filters all of them.
 	u = visit(b, s.replacing(`"total":20,`, `"total":2000,`)+"/#/health")
 	defer b.open("about:blank")

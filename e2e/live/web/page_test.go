@@ -337,7 +337,7 @@ func testAgent(b *tab, f *fleet) {
 	address, _, to := past()
 	b.open(f.agent + "/#/" + address)
 	await(b, title, "node-1")
-	await(b, coverage+`.split(",")[0]`, "The data is complete")
+	await(b, coverage+`.split(",")[0]`, "The nodes' data is complete")
 	pods, memory := b.rows(), map[string]uint64{}
 	for _, e := range f.truth("node-1", to, to)[0].Entities {
 		if e.Container != "" {

@@ -35,7 +35,7 @@ func testTenant(b *tab, f *fleet) {
 			b.t.Errorf("a tenant of shop sees %s: %q", name, row)
 		}
 	}
-	await(b, coverage+`.includes("The data is complete")`, true)
+	await(b, coverage+`.includes("data is complete")`, true)
 	await(b, coverage+`.includes("2 of 3 namespaces are not yours to see")`, true)
 	b.pictures("tenant")
 

@@ -1,5 +1,6 @@
 // The header: breadcrumbs, the links to the main views, and the time range.
 import { debug, node, now, scrapes, states } from './api.js';
+import { isLarge } from './clustersize.js';
 import { h } from './dom.js';
 import { adviceRange, offeredRanges } from './retention.js';
 import { here, write } from './state.js';
@@ -15,7 +16,7 @@ const views = [
   { name: node ? 'Node' : 'Cluster', kinds: [], served: true },
   { name: 'Alerts', kinds: ['alerts'], served: !node },
   { name: 'Workloads', kinds: ['health', 'workloads', 'workload'], served: states },
-  { name: 'Capacity', kinds: ['capacity'], served: states, time: adviceRange },
+  { name: 'Capacity', kinds: ['capacity'], served: states, time: () => (isLarge ? { range: '1h', seconds: 3600 } : adviceRange()) },
   { name: 'Events', kinds: ['events'], served: states },
   { name: 'Targets', kinds: ['targets'], served: scrapes },
   { name: 'Query', kinds: ['query'], served: !node },
@@ -42,15 +43,21 @@ export function showHeader() {
   $('trail').replaceChildren(h('a', { href: write({ path: [], time }), class: 'brand' }, 'Rollcall'),
     ...way.map(({ path, name }, i) => i < way.length - 1 ? h('a', { href: write({ path, time }) }, name) : h('span', { 'aria-current': 'page' }, name)));
   document.title = last ? `${last} – Rollcall` : 'Rollcall';
-  const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
-  $('views').replaceChildren(...views.map(view =>
-    h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time: view.time?.() ?? time }), 'aria-current': view === current ? 'true' : null }, view.name)));
+  showViews();
   $('ranges').hidden = $('when').hidden = ['debug', 'targets', 'health'].includes(kind);
   $('ranges').replaceChildren(...offeredRanges().map(({ range, seconds }, i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;
   $('zone').replaceChildren(zone() === ahead ? '' : h('span', { class: 'minor' }, `${zone().replaceAll('_', ' ')}, `), ahead);
   showField(time);
+}
+
+// showViews renders the links to the main views.
+export function showViews() {
+  const { time, path: [kind] } = here();
+  const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
+  $('views').replaceChildren(...views.map(view =>
+    h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time: view.time?.() ?? time }), 'aria-current': view === current ? 'true' : null }, view.name)));
 }
 
 function showField(time) {

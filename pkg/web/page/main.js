@@ -1,8 +1,9 @@
 // The frame around all views: routing, keyboard shortcuts and refreshing.
 import { APIError, ConnectionError, TokenError, debug, get, getDebug, mayBeLong, node, now, ownFailure } from './api.js';
+import { noteSize } from './clustersize.js';
 import { h } from './dom.js';
 import { Evidence } from './evidence.js';
-import { focusTime, showHeader, showTimeError, trail } from './header.js';
+import { focusTime, showHeader, showTimeError, showViews, trail } from './header.js';
 import { newestSlot, resolution, untilNextSlot } from './history.js';
 import { Progress } from './progress.js';
 import { isRetentionUnknown, loadRetention, offeredRanges } from './retention.js';
@@ -142,6 +143,7 @@ async function keepUpToDate(mine, view, evidence, trouble, retention) {
   new MutationObserver(() => foldWarnings(view.element) !== warnings && showParts()).observe(view.element, { childList: true, subtree: true });
   const report = (part, coverage) => {
     parts.set(part, coverage);
+    if (noteSize(coverage)) showViews(); // The link to Capacity depends on it.
     showParts();
   };
   retention.then(showParts); // The line says where the history begins.

@@ -188,7 +188,7 @@ export class Problems {
     if (total) content = this.list(`${count(total, 'problem')} ${when}`, problems, total);
     else if (noPods) content = noPodsIn(this.namespace);
     else if (unchecked.some(isMainCheck)) content = warning(mainChecksFailed);
-    else content = h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0, when));
+    else content = h('p', { class: 'soft' }, noProblems(coverage, unchecked.some(hasFailed), when));
     return [
       content,
       unlisted > 0 && problems.length <= this.some && soft(`Not shown: ${count(unlisted, 'lesser problem')}.`),
@@ -329,9 +329,17 @@ function severities(worst, total) {
 /** @param {Child} content */
 const soft = content => h('p', { class: 'soft' }, content);
 
-/** @param {{types: string[], why: string}} unchecked */
-export const notChecked = ({ types, why }) =>
-  soft(`Not fully checked: ${types.map(problemLabel).join(', ')}. ${sentence(inPageZone(why))}`);
+/**
+ * @param {{off?: boolean}} unchecked
+ * @returns {boolean} whether a check is incomplete although it is on
+ */
+export const hasFailed = ({ off }) => !off;
+
+/** @param {{types: string[], why: string, off?: boolean}} unchecked */
+export function notChecked({ types, why, off }) {
+  const lead = off ? 'An optional check is off' : 'Not fully checked';
+  return soft(`${lead}: ${types.map(problemLabel).join(', ')}. ${sentence(inPageZone(why))}`);
+}
 
 /** @param {string} [namespace] */
 export const noPodsIn = namespace =>

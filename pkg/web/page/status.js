@@ -125,7 +125,7 @@ function judge(coverage) {
   if (withGaps(coverage) || silent(coverage)) return ['partial', 'Some samples are missing'];
   if (stale(coverage)) return ['old', `The values of ${count(stale(coverage), 'node')} are late`];
   if (!coverage.expected && coverage.leftOut.length) return ['complete', 'Nothing to show'];
-  return ['complete', 'The data is complete'];
+  return ['complete', "The nodes' data is complete"];
 }
 
 /**
@@ -181,6 +181,30 @@ const fromTo = ({ from, to }) => ` from ${moment(from, true)} to ${moment(to, tr
 const lostPeriod = (lost, link) => [isNode(lost.node) ? link(lost.node) : lost.node, fromTo(lost)];
 
 /**
+ * Joins the overlapping periods of different kinds that have the same reason, such as an outage of the API server.
+ * @param {Merged['unwatched']} periods
+ */
+function joinKinds(periods) {
+  /** @type {Merged['unwatched']} */
+  const joined = [];
+  for (const period of periods) {
+    const same = joined.find(({ kind, why, from, to }) => {
+      const areKinds = kind && period.kind && kind !== period.kind;
+      const overlap = period.from <= to && from <= period.to;
+      return areKinds && overlap && why === period.why;
+    });
+    if (!same) {
+      joined.push({ ...period });
+      continue;
+    }
+    same.kind += `, ${period.kind}`;
+    same.from = Math.min(same.from, period.from);
+    same.to = Math.max(same.to, period.to);
+  }
+  return joined;
+}
+
+/**
  * @param {string} title
  * @param {Child[]} items
  * @param {number} unlisted
@@ -216,7 +240,7 @@ function reasons(coverage, link) {
     lostPeriod(one, link),
     `: ${inPageZone(one.error ?? causes[one.why] ?? one.why)}`,
   ]);
-  const unwatched = coverage.unwatched.map(period => {
+  const unwatched = joinKinds(coverage.unwatched).map(period => {
     const nodes = period.node ? link(period.node) : 'Some nodes';
     return [period.kind ? `Kind ${period.kind}` : nodes, fromTo(period), `: ${inPageZone(period.why)}`];
   });

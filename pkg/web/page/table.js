@@ -187,7 +187,9 @@ export class Table {
   row(row) {
     const cells = this.columns.map((column, i) => {
       const attributes = i ? { 'data-title': column.title } : { scope: 'row' };
-      return h(i ? 'td' : 'th', { ...attributes, class: classesOf(column) }, column.cell(row));
+      const cell = h(i ? 'td' : 'th', { ...attributes, class: classesOf(column) }, column.cell(row));
+      cell.toggleAttribute('data-empty', cell.textContent === '–');
+      return cell;
     });
     return h('tr', {}, cells);
   }

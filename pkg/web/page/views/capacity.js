@@ -11,6 +11,7 @@ const slots = 4;
 
 export class CapacityView {
   refusal = h('div');
+  hasHistory = false;
 
   /** @param {Page} page */
   constructor(page) {
@@ -33,12 +34,12 @@ export class CapacityView {
     if (!this.pace.due) return;
     const { time, options } = this.page.state;
     const { nodeLabel, namespaceLabel } = options;
+    const parameters = { ...period(time), ...(nodeLabel && { nodeLabel }) };
+    // The fit needs no history, which takes long to read in a large cluster.
+    if (!this.hasHistory) this.nodes.show(await this.page.get('capacity', { ...parameters, history: false }));
     /** @type {Schemas['Capacities']} */
-    const response = await this.page.get('capacity', {
-      ...period(time),
-      ...(nodeLabel && { nodeLabel }),
-      ...(namespaceLabel && { namespaceLabel }),
-    });
+    const response = await this.page.get('capacity', { ...parameters, ...(namespaceLabel && { namespaceLabel }) });
+    this.hasHistory = true;
     this.pace.after(response.coverage);
     report('capacity', response.coverage);
     replace(this.refusal, response.nodesError && h('p', { class: 'fate' }, response.nodesError));

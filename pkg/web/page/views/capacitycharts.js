@@ -31,7 +31,7 @@ export class CapacityCharts {
     for (const metric of /** @type {Metric[]} */ (['cpu', 'memory'])) {
       const { allocatablePoints, requestedPoints, usedPoints } = group[metric];
       const lines = [
-        { label: 'allocatable', color: 'soft', values: curve(allocatablePoints), isDotted },
+        { label: 'allocatable, ready or not', color: 'soft', values: curve(allocatablePoints), isDotted },
         { label: 'requested', color: 'line2', values: curve(requestedPoints), isDotted },
         { label: 'used by pods', color: 'line1', values: curve(usedPoints), isDotted },
       ];

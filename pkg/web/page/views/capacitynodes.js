@@ -156,11 +156,12 @@ export class CapacityNodes {
   /** @param {Schemas['Capacities']} response */
   show(response) {
     this.response = response;
-    const { nodes, coverage, to } = response;
+    const { nodes, coverage, from, to } = response;
+    const hasHistory = from < to;
     this.element.hidden = !nodes;
     if (!nodes) return;
     const group = nodes.groups.find(({ name }) => name === this.chosen) ?? nodes.all;
-    this.chosen = group.name;
+    if (hasHistory) this.chosen = group.name; // Only the history has the groups that are gone.
     const subject = group.name ? `${nodes.label} ${group.name}` : 'all nodes';
     const { fit } = group;
     const when = h('small', {}, `${subject}, at ${moment(to)}`);
@@ -169,9 +170,10 @@ export class CapacityNodes {
     replace(
       this.summary,
       fit && h('div', { class: 'fate', 'data-verdict': fit.verdict }, verdictText(fit), when, text),
-      fit && facts(this.page, group, fit),
+      fit && facts(this.page, hasHistory ? group : { ...group, trend: '…' }, fit),
     );
-    this.charts.show(nodes, group, coverage, `of ${subject}`);
+    this.charts.element.hidden = !hasHistory;
+    if (hasHistory) this.charts.show(nodes, group, coverage, `of ${subject}`);
     this.label.offer(nodes.labels);
     this.table.show([nodes.all, ...nodes.groups], { csv: { ...csv, name: fileName(csv.name, coverage) } });
     replace(

@@ -3,7 +3,7 @@
 import { now } from '../api.js';
 import { fileName } from '../csv.js';
 import { h, replace } from '../dom.js';
-import { notChecked } from '../problems.js';
+import { hasFailed, notChecked } from '../problems.js';
 import { Table } from '../table.js';
 import { trafficWarnings } from '../traffic.js';
 import { count, moment } from '../units.js';
@@ -112,7 +112,8 @@ export class HealthView {
       note: health.length > 0 && note.filter(Boolean).join(' '),
     });
     this.table.element.hidden = !all.total;
-    const unread = isFirst ? 0 : health.filter(({ trafficUnread }) => trafficUnread).length;
+    // The warnings describe the outages.
+    const unread = isFirst ? 0 : health.filter(row => row.trafficUnread && !row.trafficOutage).length;
     replace(
       this.notes,
       unread > 0 && h('p', { class: 'warm' }, `The requests of ${count(unread, 'workload')} could not be read yet.`),
@@ -127,9 +128,15 @@ export class HealthView {
  * @param {string} [namespace]
  * @returns {Child}
  */
-function summary({ total, critical, warning, unchecked = [], coverage }, namespace) {
-  const isWhole = coverage.complete && !unchecked.length;
+function summary({ health, total, critical, warning, unready = 0, unchecked = [], coverage }, namespace) {
+  const hasOutage = health.some(({ trafficOutage }) => trafficOutage);
+  const isWhole = coverage.complete && !unchecked.some(hasFailed) && !hasOutage;
   if (!total) return namespace ? 'No workload is known in this namespace. Check its name.' : 'No workload is known.';
+  const lacking = count(unready, 'workload lacks', 'workloads lack');
+  if (critical + warning === 0 && unready > 0) {
+    const rest = isWhole ? 'No other problem was found.' : 'No other problem was found in what could be checked.';
+    return [h('span', { class: 'warm' }, `${lacking} ready pods. `), rest];
+  }
   if (critical + warning === 0) {
     return isWhole ? 'No workload has a problem now.' : 'No problem was found in what could be checked.';
   }
@@ -138,6 +145,7 @@ function summary({ total, critical, warning, unchecked = [], coverage }, namespa
     critical > 0 &&
       h('b', { class: 'bad' }, `${count(critical, 'workload has', 'workloads have')} a critical problem. `),
     warning > 0 && h('span', { class: 'warm' }, `${others} a warning. `),
+    unready > 0 && `${count(unready, 'more lacks', 'more lack')} ready pods. `,
     !isWhole && 'The check is incomplete, so there may be more.',
   ];
 }

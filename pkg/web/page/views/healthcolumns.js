@@ -52,19 +52,21 @@ export function healthColumns(page, rows, { isOfNamespace, isReading }) {
  */
 function trafficColumns(isReading) {
   /**
-   * @param {(traffic: Traffic) => Child} write
+   * @param {(traffic: Traffic, row: WorkloadHealth) => Child} write
    * @returns {(row: WorkloadHealth) => Child}
    */
   const cellOf = write => row => {
-    if (row.traffic) return write(row.traffic);
+    if (row.traffic) return write(row.traffic, row);
     if (!row.trafficUnread) return '–';
+    if (row.trafficOutage) return h('span', { class: 'warm', title: row.trafficOutage }, 'unknown');
     return h('span', { class: 'soft' }, isReading ? '…' : 'unknown');
   };
-  /** @param {Traffic} traffic */
-  const rate = traffic => {
+  /** @type {(traffic: Traffic, row: WorkloadHealth) => Child} */
+  const rate = (traffic, { trafficOutage }) => {
     const place = measuredAt(traffic);
     return [
       `${perSecond(traffic.perSecond)}/s`,
+      trafficOutage && h('small', { class: 'below warm', title: trafficOutage }, 'partial'),
       place !== 'application' && h('small', { class: 'below bound' }, place),
     ];
   };

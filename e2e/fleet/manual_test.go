@@ -117,7 +117,7 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 
 // measured matches what differs between runs: amounts, durations, times and graphs.
 var measured = regexp.MustCompile(`in about [^.]+|\b\d[\d.hm]*(m|h|Mi|Gi| MiB| GiB| ?ms| ?s| ?min| times)\b|[\d.]+ ?%|\b\d+\.\d  |[▁-█][▁-█ ]*|` +
-	`[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
+	`[\d.]+ requests a second|[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
 
 // stableLines returns the lines of an output without measured values. It sorts them, because
 // tables are ordered by usage.

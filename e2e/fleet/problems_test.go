@@ -14,10 +14,10 @@ func checkStarts(r *running, incidents map[string]story.Incident) {
 		for _, p := range list.Problems {
 			starts[p.Type] = p.Since
 		}
-		return starts[problems.CrashLoop] != 0 && starts[problems.Throttled] != 0
+		return starts[problems.CrashLoop] != 0 && starts[problems.Throttled] != 0 && starts[problems.FailingRequests] != 0
 	})
 	// The throttling builds up over 5 minutes.
-	for problem, maxSeconds := range map[problems.Type]int64{problems.CrashLoop: 180, problems.Throttled: 480} {
+	for problem, maxSeconds := range map[problems.Type]int64{problems.CrashLoop: 180, problems.Throttled: 480, problems.FailingRequests: 240} {
 		if late := starts[problem] - incidents[string(problem)].From; late < 0 || late > maxSeconds {
 			r.t.Errorf("%s starts %d s after its incident", problem, late)
 		}

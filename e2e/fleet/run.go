@@ -19,8 +19,8 @@ import (
 )
 
 // readyWithin is how long the fleet may take from its last agent's start to
-// the first complete answer.
-const readyWithin = 30 * time.Second
+// the first complete answer. It only ends a hang, so it allows for a busy machine.
+const readyWithin = 3 * time.Minute
 
 // run runs a fleet until ctx ends, or for as long as the configuration says,
 // and tells on out what happens.
@@ -121,11 +121,7 @@ func (f *Fleet) progress(ctx context.Context, out io.Writer) (stop func()) {
 
 // awaitComplete waits until every aggregator's answer covers all nodes.
 func (f *Fleet) awaitComplete(ctx context.Context) error {
-	within := readyWithin
-	if f.virtual != nil {
-		within = virtualReadyWithin
-	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
 	for _, a := range f.aggregators {
 		for {
@@ -135,7 +131,7 @@ func (f *Fleet) awaitComplete(ctx context.Context) error {
 			}
 			select {
 			case <-ctx.Done():
-				return fmt.Errorf("%s has no complete answer after %v: %w", a.name, within, last)
+				return fmt.Errorf("%s has no complete answer after %v: %w", a.name, readyWithin, last)
 			case <-time.After(100 * time.Millisecond):
 			}
 		}

@@ -30,6 +30,10 @@ func storySources(n *story.Node) []collect.Source {
 			Target: labels.FromStrings("job", "node-exporter", "kubernetes_node", n.Name),
 		}, n.Proc},
 		storySource{collect.Spec{
+			Name: labelled.Host, Interval: storyInterval, Phase: time.Second,
+			Target: labels.FromStrings("job", "node-exporter", "kubernetes_node", n.Name),
+		}, n.Host},
+		storySource{collect.Spec{
 			Name: labelled.Cadvisor, Interval: storyInterval, Phase: time.Second,
 			Target: labels.FromStrings("job", "kubelet", "metrics_path", "/metrics/cadvisor"),
 		}, n.Cadvisor},

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,9 +18,6 @@ import (
 )
 
 const (
-	// virtualReadyWithin is how long the first complete answer may take: an
-	// aggregator opens 200 connections a second.
-	virtualReadyWithin = 2 * time.Minute
 	// outside is how many aggregators may run as processes of their own.
 	outside = 4
 	// otherFiles is how many files a fleet has open besides sockets of agents.

@@ -118,3 +118,10 @@ func (n *Node) Proc(t int64, add AddFunc) {
 	const diskSpeed = 100e6 // bytes per second
 	add("node_disk_io_time_seconds_total", ticks((io.read+io.written)/diskSpeed), "device", device)
 }
+
+// Host reports the node's series from its own network namespace in a slot.
+func (n *Node) Host(t int64, add AddFunc) {
+	const secondsPerDrop = 50 // Any network carries a few packets of protocols that the node does not use.
+	add("node_network_receive_drop_total", float64((t-n.Created)/secondsPerDrop), "device", "eth0")
+	add("node_network_transmit_drop_total", 0, "device", "eth0")
+}

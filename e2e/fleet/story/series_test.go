@@ -14,7 +14,7 @@ import (
 // increases returns the increase of each of a node's series in the ten minutes before t.
 func increases(t *testing.T, n *Node, at int64) map[string]float64 {
 	all := map[string]float64{}
-	for source, read := range map[labelled.Source]func(int64, AddFunc){labelled.Proc: n.Proc, labelled.Cadvisor: n.Cadvisor} {
+	for source, read := range map[labelled.Source]func(int64, AddFunc){labelled.Proc: n.Proc, labelled.Host: n.Host, labelled.Cadvisor: n.Cadvisor} {
 		for when, sign := range map[int64]float64{at - 10*minute: -1, at: 1} {
 			read(when, func(metric string, value float64, labels ...string) {
 				if f := labelled.FamilyOf(metric); f == nil || f.Source != source {

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/nopush"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/capacity"
@@ -328,7 +329,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if apiPort != nil || cfg.Standalone {
 		open.Handle("/api/v1/", v1(anyone))
 		a.api = members.onceSettled(reader.Ready, apiHandler(open, page, board, ready))
-		a.api = withAllProcessors(cfg.processors, a.api)
+		a.api = nopush.Before(withAllProcessors(cfg.processors, a.api))
 	}
 	if apiPort != nil {
 		a.servers = append(a.servers, obs.Server{

@@ -228,3 +228,21 @@ func TestAuditOfHistory(t *testing.T) {
 		t.Errorf("events %s", got)
 	}
 }
+
+// A sender has no token of the cluster, and must still learn that a token would not help.
+func TestPushIsRefusedBeforeAuthentication(t *testing.T) {
+	const page = "docs/opentelemetry.md"
+	s := run(t, newCluster(t), nil)
+	defer s.stop()
+	s.install(t)
+	for _, path := range []string{"/v1/metrics", "/api/v1/write"} {
+		resp := s.request(t, http.MethodPost, path, nil)
+		if resp.StatusCode != http.StatusBadRequest || !strings.Contains(resp.body, page) {
+			t.Errorf("%s: %s %s", path, resp.Status, resp.body)
+		}
+	}
+	resp := s.request(t, http.MethodPost, "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", nil)
+	if got := resp.Header.Get("Grpc-Message"); !strings.Contains(got, page) {
+		t.Errorf("gRPC: %s %q", resp.Status, got)
+	}
+}

@@ -22,6 +22,7 @@ import (
 	clientrest "k8s.io/client-go/rest"
 	"sigs.k8s.io/custom-metrics-apiserver/pkg/provider"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/nopush"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -157,7 +158,9 @@ func (s *Server) build(cas *trusted) (*server.GenericAPIServer, error) {
 	}
 	s.cfg.Audit.apply(cfg)
 	chain := cfg.BuildHandlerChainFunc
-	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler { return obs.GuardHandler(chain(h, c), s.log) }
+	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler {
+		return obs.GuardHandler(nopush.Before(chain(h, c)), s.log)
+	}
 	api, err := newWithProviders(cfg, s.cfg.Custom, s.cfg.External)
 	if err != nil || len(groups) == 0 {
 		return api, err

@@ -46,7 +46,7 @@ func TestOpenTelemetryPageMatchesRecipe(t *testing.T) {
 	}
 	for _, list := range []struct{ pattern, format string }{
 		{`targetLabel: (\w+)`, "`%s`"},
-		{`"\^\(([a-z|]+)\)\$`, "`%s`"},  // the renamed attributes
+		{`"\^\(([a-z|]+)\)\$`, "`%s`"},   // the renamed attributes
 		{`"\(([a-z|]+)\)_\.\*`, "`%s_`"}, // the dropped prefixes
 	} {
 		matches := regexp.MustCompile(list.pattern).FindAllStringSubmatch(recipe, -1)

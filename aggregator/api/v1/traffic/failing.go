@@ -135,7 +135,7 @@ func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, e
 	f.counter = f.requests()
 	f.duration = ""
 	isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
-	for _, part := range partitions {
+	for _, part := range f.partitions() {
 		p := period.Period{From: end - part.seconds, To: end}
 		var windows []*counts
 		for _, t := range r.tallies(ctx, f, w, p, part.windows) {

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -52,8 +55,13 @@ func (r *reader) relays(ctx context.Context, c convention, w *apiv1.Workload, p 
 	if !c.mayBeRelayed {
 		return false
 	}
-	own := podsOf(w).With(r.scrapesIn(ctx, w.Namespace, w, p).withoutRelayed()...)
-	return len(r.query(ctx, aggregation("group", nil, over("present_over_time", own, c.requests(), lengthOf(p))), p, 1)) == 0
+	present := func(ms ...*labels.Matcher) string {
+		return aggregation("group", nil, over("present_over_time", podsOf(w).With(ms...), c.requests(), lengthOf(p)))
+	}
+	served := present(r.scrapesIn(ctx, w.Namespace, w, p).withoutRelayed()...)
+	// A collector's monitor may have given the series the labels of their sender.
+	pushed := present(model.Equal(senderNamespaceLabel, w.Namespace), model.Matching(senderPodLabel, podPattern(w)))
+	return len(r.query(ctx, served+" or "+pushed, p, 1)) == 0
 }
 
 // noteChoice states where the figures were measured, and which requests they may lack.

@@ -34,6 +34,19 @@ func (s scrapes) withoutRelayed() model.Matchers {
 	return ms
 }
 
+// pushedPartitions is like [partitions] for series that change only with a push, which SDKs send once a minute by default. Between two
+// pushes, a counter looks idle, so the samples of each window must span a minute. The intervals of scrapes are up to 30 and 90 s.
+var pushedPartitions = []partition{{285, 3}, {380, 2}}
+
+// partitions returns the partitions in which the feed's failures are judged.
+func (f feed) partitions() []partition {
+	isScraped := f.isOfPods() && len(f.scrapes.jobs) > 0
+	if f.mayBeRelayed && !isScraped {
+		return pushedPartitions
+	}
+	return partitions
+}
+
 // relayedFeeds returns the feeds in which collectors report on some workloads of a namespace. only is as in [reader.readFeed].
 func (r *reader) relayedFeeds(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) (feeds []feed) {
 	namespace := all[0].Namespace

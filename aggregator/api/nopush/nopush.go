@@ -2,7 +2,8 @@
 package nopush
 
 import (
-	"encoding/json"
+	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// message is one line of ASCII without a percent sign, so it needs no escaping in a header of gRPC.
+// message is one line of ASCII without a percent sign, so it needs no escaping in a status line or a header of gRPC.
 // It is shorter than 256 bytes, after which some senders cut it.
 const message = "Rollcall accepts neither OTLP nor remote write; it only scrapes metrics. " +
 	"See https://github.com/rollcall-metrics/rollcall/blob/main/docs/opentelemetry.md"
@@ -23,9 +24,10 @@ const (
 	status = http.StatusBadRequest
 	// unimplemented is the code of gRPC, which OTLP does not retry.
 	unimplemented = 12
-	// maxBody, in bytes, and bodyTimeout limit the part of a request that is read. vmagent sends up to 8 MiB.
-	maxBody     = 16 << 20
-	bodyTimeout = 10 * time.Second
+	// maxBody limits the part of a request that is read, in bytes. vmagent sends up to 8 MiB.
+	maxBody = 16 << 20
+	// timeout limits a slow client's upload, and its read of the response. It is the default of OTLP's exporters.
+	timeout = 10 * time.Second
 	// grpcPrefix begins the methods of all OTLP services.
 	grpcPrefix = "/opentelemetry.proto.collector."
 )
@@ -70,8 +72,8 @@ func refusalOf(r *http.Request) func(http.ResponseWriter) {
 
 // discardBody reads the request. A client whose connection is closed during its upload would see no response, and retry.
 func discardBody(w http.ResponseWriter, r *http.Request) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // Only a test's writer has no deadline.
-	_, _ = io.CopyN(io.Discard, r.Body, maxBody)                                   // The request is refused in any case.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(timeout)) // Only a test's writer has no deadline.
+	_, _ = io.CopyN(io.Discard, r.Body, maxBody)                               // The request is refused in any case.
 }
 
 func refuseRemoteWrite(w http.ResponseWriter) { http.Error(w, message, status) }
@@ -83,16 +85,31 @@ func refuseProtobuf(w http.ResponseWriter) {
 	body = protowire.AppendVarint(body, unimplemented)
 	body = protowire.AppendTag(body, messageField, protowire.BytesType)
 	body = protowire.AppendString(body, message)
-	w.Header().Set("Content-Type", "application/x-protobuf")
-	w.WriteHeader(status)
-	_, _ = w.Write(body) // The client may have disconnected.
+	sendWithReason(w, "application/x-protobuf", body)
 }
 
 // refuseJSON sends a google.rpc.Status as JSON.
 func refuseJSON(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"code": unimplemented, "message": message}) // The client may have disconnected.
+	sendWithReason(w, "application/json", fmt.Appendf(nil, `{"code":%d,"message":%q}`, unimplemented, message))
+}
+
+// sendWithReason repeats the message in the status line, because the SDKs for Python and Node.js log nothing else.
+// A handler can write that line only to the connection itself, which is then closed.
+func sendWithReason(w http.ResponseWriter, contentType string, body []byte) {
+	w.Header().Set("Content-Type", contentType)
+	conn, _, err := http.NewResponseController(w).Hijack()
+	if err != nil { // HTTP/2 has no status line.
+		w.WriteHeader(status)
+		_, _ = w.Write(body) // The client may have disconnected.
+		return
+	}
+	defer conn.Close()
+	resp := http.Response{
+		StatusCode: status, Status: message, ProtoMajor: 1, ProtoMinor: 1, Close: true,
+		Header: w.Header(), ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body)),
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(timeout)) // If that fails, so does the write.
+	_ = resp.Write(conn)                               // The client may have disconnected.
 }
 
 // refuseGRPC sends a response without a body, whose headers also serve as its trailers.

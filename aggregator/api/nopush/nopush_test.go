@@ -1,7 +1,9 @@
 package nopush
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -80,6 +82,24 @@ func TestPushesAreRefused(t *testing.T) {
 		if unread > 0 {
 			t.Errorf("%s: %d bytes of the request are unread", test.path, unread)
 		}
+	}
+}
+
+func TestStatusLineHasMessage(t *testing.T) {
+	server := httptest.NewServer(Before(http.NotFoundHandler()))
+	defer server.Close()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL+"/v1/metrics", bytes.NewReader(make([]byte, 4<<20)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := server.Client().Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil || resp.Status != "400 "+message || !bytes.HasSuffix(body, []byte(message)) {
+		t.Errorf("got %s, %q, %v", resp.Status, body, err)
 	}
 }
 

@@ -66,10 +66,10 @@ func (m *memory) responds(labels string, from, to int64, perSecond float64) {
 }
 
 // pushes adds the requests of web with the labels of the Collector's recipe. They change once a minute, at some second of it.
-// 20 % fail between two times.
-func (m *memory) pushes(second, from, to int64) {
+// Each second, 8 requests succeed.
+func (m *memory) pushes(second int64, failures func(int64) float64) {
 	const labels = `namespace="shop", pod="web-5d8f7c6b9-x7k2p", k8s_namespace_name="shop", k8s_pod_name="web-5d8f7c6b9-x7k2p", job="shop/store"`
-	for status, increase := range map[int]func(int64) float64{200: steady(8), 500: during(from, to, 2)} {
+	for status, increase := range map[int]func(int64) float64{200: steady(8), 500: failures} {
 		var unsent float64
 		name := fmt.Sprintf(`http_server_request_duration_seconds_count{http_response_status_code="%d", %s}`, status, labels)
 		m.add(name, 0, hour, func(at int64) float64 {
@@ -116,9 +116,9 @@ func TestFailingRequests(t *testing.T) {
 			m.collect(`namespace="ingress", pod="otel-0"`, `job="store/web"`, false)
 			m.objects["web"] = serving.Workload{OldestPod: epoch, ErrorThreshold: 0.05}
 		}, "-2-7", "10.0 % of its 10.0 requests a second fail. Most errors have the status 500, and most are at /a."},
-		"pushes once a minute":    {func(m *memory) { m.pushes(0, onset, hour) }, "4-7", "20.0 % of its"},
-		"pushes in another phase": {func(m *memory) { m.pushes(interval, onset, hour) }, "4-7", "20.0 % of its"},
-		"a pushed burst":          {func(m *memory) { m.pushes(0, onset+35, onset+95) }, "", ""},
+		"pushes once a minute":    {func(m *memory) { m.pushes(0, during(onset, hour, 2)) }, "4-7", "20.0 % of its"},
+		"pushes in another phase": {func(m *memory) { m.pushes(interval, during(onset, hour, 2)) }, "4-7", "20.0 % of its"},
+		"a pushed burst":          {func(m *memory) { m.pushes(0, during(onset+35, onset+95, 100)) }, "", ""},
 		"a burst of a minute": {func(m *memory) {
 			m.responds(passed, 0, hour, 10)
 			m.responds(failed, onset+5, onset+65, 100)

@@ -109,6 +109,19 @@ func TestOpenTelemetryRequestsAppearAtWorkload(t *testing.T) {
 		c.wantValue("count("+counter+`{pod="web-bbbbbbbb-xxx11"})`, c.second(), "")
 		c.wantValue("count("+counter+`{pod="web-bbbbbbbb-xxx10"})`, c.second(), "2")
 
+		c.wantAbsent(web, "trafficWarnings")
+
+		// The Collector fails. The problem must not end for lack of data.
+		collector.serves(func(time.Duration) string { return "not metrics" })
+		c.wait(8 * time.Minute)
+		const unknown = "are unknown, because the pod web-bbbbbbbb-xxx10 has stopped pushing"
+		c.wantForShop(unknown, web)
+		c.wantForShop(unknown, "/api/v1/health")
+		c.wantForShop("requests a second fail", "/api/v1/problem")
+		collector.serves(replayed(t, "opentelemetry-collector.txt", "xxx11"))
+		c.wait(2 * time.Minute)
+		c.wantAbsent(web, "stopped pushing")
+
 		c.nodes["node-1"].kill()
 		c.wait(2 * time.Minute)
 		c.wantForShop("warnings", instant("sum("+counter+")"))

@@ -19,7 +19,8 @@ import (
 // outageReach is how long ago a target that is down may have served its last metric of requests, in seconds. It is the default retention.
 const outageReach = 24 * 3600
 
-// An outage describes the targets of a workload that have served metrics of requests, and are down. It is zero if there are none.
+// An outage describes the targets of a workload that have served metrics of requests and are down, or its pods whose pushes no
+// longer arrive. It is zero if there are none.
 type outage struct {
 	// clause names the targets.
 	clause string
@@ -47,14 +48,17 @@ func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p per
 		only = all[0]
 	}
 	down := r.targetsAt(ctx, all[0].Namespace, only, p, false)
-	if len(down) == 0 {
-		return readings, outages
-	}
+	senders := r.pushersAt(ctx, all[0].Namespace, only, p)
 	for _, w := range all {
 		found := r.outageOf(ctx, w, down.of(w), p)
+		isAffected := feed.isOfPods
+		if found.clause == "" {
+			found = senders.outageOf(w)
+			isAffected = feed.isPushed
+		}
 		if found.isTotal {
-			readings[w] = slices.DeleteFunc(readings[w], func(one reading) bool { return one.feed.isOfPods() })
-			if len(readings[w]) > 0 { // A proxy or a collector still counts the requests.
+			readings[w] = slices.DeleteFunc(readings[w], func(one reading) bool { return isAffected(one.feed) })
+			if len(readings[w]) > 0 { // Another source still counts the requests.
 				continue
 			}
 			delete(readings, w)

@@ -38,10 +38,15 @@ func (s scrapes) withoutRelayed() model.Matchers {
 // pushes, a counter looks idle, so the samples of each window must span a minute. The intervals of scrapes are up to 30 and 90 s.
 var pushedPartitions = []partition{{285, 3}, {380, 2}}
 
+// isPushed reports whether the feed's series have passed through a collector.
+func (f feed) isPushed() bool {
+	isScraped := f.isOfPods() && len(f.scrapes.jobs) > 0
+	return f.mayBeRelayed && !isScraped
+}
+
 // partitions returns the partitions in which the feed's failures are judged.
 func (f feed) partitions() []partition {
-	isScraped := f.isOfPods() && len(f.scrapes.jobs) > 0
-	if f.mayBeRelayed && !isScraped {
+	if f.isPushed() {
 		return pushedPartitions
 	}
 	return partitions

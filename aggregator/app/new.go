@@ -95,7 +95,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	)
 	if cfg.Alerts.Enabled() {
 		rules, silences = rule.NewLoader(cfg.Alerts.Rules, log), silence.NewIndex(recorder)
-		silences.Twins = rule.TwinsByAlert()
+		silences.Twins = rule.SilencingTwins()
 	}
 	var kube Connection
 	if cfg.Cluster != nil {

@@ -48,7 +48,10 @@ func (x *Index) findOn(targets []state.Ref, alertLabels, annotations labels.Labe
 	var found *Silence
 	longest := x.longestBySelection()
 	own := alertLabels.Get(labels.AlertName)
-	names := append([]string{"", own}, x.Twins[own]...)
+	names := []string{"", own}
+	if x.Twins != nil {
+		names = append(names, x.Twins(own, alertLabels.Get("severity"))...)
+	}
 	for _, target := range targets {
 		for _, name := range names {
 			for _, clusterScoped := range scopes {

@@ -30,8 +30,8 @@ type Objects interface {
 // An Index holds the silences of all watched objects. It is safe for concurrent use. A nil Index has none, and
 // ignores changes.
 type Index struct {
-	// Twins has, for the name of an alert, the other names whose silences cover it too. It must be set before the first use.
-	Twins map[string][]string
+	// Twins, if not nil, returns the other names whose silences cover an alert too. It must be set before the first use.
+	Twins func(name, severity string) []string
 
 	objects Objects
 	created time.Time

@@ -79,13 +79,16 @@ func expectationsOf(t *testing.T, objects []watchertest.Object) (names, types na
 // certificateAlerts need the authenticated port, which a simulated fleet lacks.
 var certificateAlerts = []string{"RollcallTrustExpiring", "RollcallCertificateExpiring", "RollcallCertificateUnusable"}
 
+// mirrorAlerts need an Alertmanager that accepts alerts, and the troubled one is down.
+var mirrorAlerts = []string{"RollcallSilencesFailing"}
+
 // matchingAlerts returns the built-in alerts whose conditions hold.
 func (c *churn) matchingAlerts() namesByObject {
 	found := namesByObject{}
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
 			subjects := c.subjects(r.Expr)
-			testedElsewhere := slices.Contains(slices.Concat(apiServerAlerts, certificateAlerts, exportAlerts), r.Alert)
+			testedElsewhere := slices.Contains(slices.Concat(apiServerAlerts, certificateAlerts, exportAlerts, mirrorAlerts), r.Alert)
 			if len(subjects) == 0 && testedElsewhere {
 				continue
 			}

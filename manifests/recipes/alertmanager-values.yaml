@@ -37,16 +37,16 @@ config:
       receiver: heartbeat
       group_interval: 1m
       repeat_interval: 1m
-    # Such alerts exist only to inhibit others.
+    # Such as the stack's InfoInhibitor.
     - matchers: ['severity="none"']
       receiver: nowhere
   inhibit_rules:
   - source_matchers: ['severity="critical"']
     target_matchers: ['severity=~"warning|info"']
-    equal: [cluster, alertname, namespace]
+    equal: [cluster, alertname, namespace, pod, persistentvolumeclaim, node, instance]
   - source_matchers: ['severity="warning"']
     target_matchers: ['severity="info"']
-    equal: [cluster, alertname, namespace]
+    equal: [cluster, alertname, namespace, pod, persistentvolumeclaim, node, instance]
   receivers:
   # NOBODY IS NOTIFIED until you add slack_configs, email_configs or the like here.
   - name: people

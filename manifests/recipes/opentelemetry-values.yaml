@@ -100,6 +100,8 @@ alternateConfig:
       error_mode: propagate
       metric_statements:
       - replace_all_patterns(datapoint.attributes, "key", "^(namespace|pod|job|instance|le)$$", "exported_$$1")
+      # One long value, such as an SQL statement, would fail the whole scrape.
+      - truncate_all(datapoint.attributes, 256)
     delta_to_cumulative: {}
   exporters:
     prometheus:

@@ -71,6 +71,8 @@ type alertmanager struct {
 	status atomic.Pointer[Status]
 	// mirrorLog has the failure of the last update of silences.
 	mirrorLog *obs.TransitionLog
+	// unmirrored counts, by namespace, the silenced alerts for which that update had no room. It is never nil.
+	unmirrored atomic.Pointer[map[string]int]
 }
 
 func newAlertmanager(position int, text string, cfg *alert.Config, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) (*alertmanager, error) {
@@ -86,6 +88,7 @@ func newAlertmanager(position int, text string, cfg *alert.Config, dial dialFunc
 	}
 	a.mirrorLog = obs.NewTransitionLog(log.With("alertmanager", a.public), "mirroring of silences")
 	a.status.Store(&Status{Name: a.name})
+	a.unmirrored.Store(new(map[string]int))
 	return a, nil
 }
 
@@ -168,12 +171,13 @@ func (a *alertmanager) post(ctx context.Context, v *view) error {
 	}
 	errs := make([]error, len(clients))
 	mirrorErrs := make([]error, len(clients))
+	omitted := make([]map[string]int, len(clients))
 	confirmed := v.confirmed()
 	var wg sync.WaitGroup
 	for i, client := range clients {
 		wg.Go(func() {
 			if a.mirror != nil {
-				mirrorErrs[i] = a.mirror.update(ctx, &silencesAPI{client, header, a.url}, v.alerts)
+				omitted[i], mirrorErrs[i] = a.mirror.update(ctx, &silencesAPI{client, header, a.url}, v.alerts)
 			}
 			errs[i] = a.postAll(ctx, client, header, confirmed)
 			if errs[i] != nil { // This instance has no alerts to silence.
@@ -186,6 +190,7 @@ func (a *alertmanager) post(ctx context.Context, v *view) error {
 		return errs[0]
 	}
 	a.mirrorLog.Set(cmp.Or(mirrorErrs...))
+	a.unmirrored.Store(&omitted[slices.Index(errs, nil)])
 	return nil
 }
 

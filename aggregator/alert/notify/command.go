@@ -80,6 +80,9 @@ func sendTest(ctx context.Context, file string, dial dialFunc, out io.Writer) er
 	receivers, err := readReceivers(file)
 	errs := []error{err}
 	for _, r := range receivers {
+		if r.isLimited && len(r.matches) == 0 { // The error of the file names it.
+			continue
+		}
 		if err := test(r); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", r.name, err))
 			continue

@@ -118,8 +118,14 @@ func unquote(text string) string {
 // add adds and returns the receiver with a URL. It returns nil if the list already has it.
 func (l *receiverList) add(address string) (*receiver, error) {
 	r, err := parseReceiver(strings.TrimRight(address, `"'>`))
-	if err != nil || slices.ContainsFunc(l.receivers, func(other *receiver) bool { return other.id == r.id }) {
+	if err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(l.receivers, func(other *receiver) bool { return other.id == r.id }); i >= 0 {
+		if r.isLimited || l.receivers[i].isLimited {
+			return nil, fmt.Errorf("this is the URL of %s again; list it once, with all its lines of match", l.receivers[i].name)
+		}
+		return nil, nil
 	}
 	r.name = fmt.Sprintf("%s-%d", r.kind, len(l.receivers)+1)
 	l.receivers = append(l.receivers, r)

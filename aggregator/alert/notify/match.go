@@ -3,6 +3,7 @@ package notify
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -25,6 +26,13 @@ func (r *receiver) addMatch(text string) error {
 	isOther := func(m *labels.Matcher) bool { return m.Name != "namespace" && m.Name != labels.AlertName }
 	if err != nil || len(ms) == 0 || slices.ContainsFunc(ms, isOther) {
 		return errors.New(`match needs a selector of the labels namespace and alertname, such as {namespace=~"shop|cart"}; other routing needs an Alertmanager`)
+	}
+	isPattern := func(m *labels.Matcher) bool {
+		isLiteral := m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual
+		return isLiteral && m.Name == "namespace" && strings.ContainsAny(m.Value, "|*, ")
+	}
+	if slices.ContainsFunc(ms, isPattern) {
+		return errors.New(`no namespace can have that name; for several, write namespace=~"shop|cart"`)
 	}
 	r.matches = append(r.matches, ms)
 	return nil

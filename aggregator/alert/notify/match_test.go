@@ -43,7 +43,7 @@ only+webhook+http://bank.localhost/hook
 		c.evaluate(2, resolved(shop), bank, disk)
 		expect("all: [RESOLVED] Crash in shop; shop: [RESOLVED] Crash in shop")
 
-		// A receiver that no longer matches gets only the end of what it was told.
+		// A receiver that no longer matches learns nothing more.
 		write(t, c.file, strings.ReplaceAll(teams, `{namespace="bank"}`, `{namespace="vault"}`))
 		second := firing("bank", "second")
 		c.evaluate(2, bank, second, disk)
@@ -53,7 +53,7 @@ only+webhook+http://bank.localhost/hook
 		c.evaluate(2, bank, resolved(second), disk)
 		expect("")
 		c.evaluate(2, resolved(bank), disk)
-		expect("bank: [RESOLVED] Crash in bank")
+		expect("")
 		if problems := c.replicas[0].report.Load().problems; len(problems) > 0 {
 			t.Errorf("the problems are %q", problems)
 		}
@@ -64,12 +64,14 @@ func TestMistakenMatchGetsNothing(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://a.localhost\n match: {namespace=\"shop\"}":                               "needs only+",
 		"http://a.localhost\n match: {namespace=\"shop\"}\n match: {namespace=\"shop\"}": "needs only+",
-		"only+http://a.localhost":                                     "webhook-1 gets nothing",
-		"only+http://a.localhost\n macth: {namespace=\"shop\"}":       "unknown option",
-		"only+http://a.localhost\n match: shop":                       "needs a selector",
-		"only+http://a.localhost\n match: {}":                         "needs a selector",
-		"only+http://a.localhost\n match: {severity=\"critical\"}":    "needs an Alertmanager",
-		"only+heartbeat+http://a.localhost\n match: {namespace=\"\"}": "a heartbeat gets no alerts",
+		"only+http://a.localhost":                                                     "webhook-1 gets nothing",
+		"only+http://a.localhost\n macth: {namespace=\"shop\"}":                       "unknown option",
+		"only+http://a.localhost\n match: shop":                                       "needs a selector",
+		"only+http://a.localhost\n match: {}":                                         "needs a selector",
+		"only+http://a.localhost\n match: {severity=\"critical\"}":                    "needs an Alertmanager",
+		"only+http://a.localhost\n match: {namespace=\"shop|cart\"}":                  "no namespace can have",
+		"only+http://a.localhost\n match: {namespace=\"a\"}\nonly+http://a.localhost": "list it once",
+		"only+heartbeat+http://a.localhost\n match: {namespace=\"\"}":                 "a heartbeat gets no alerts",
 	} {
 		receivers, err := readReceivers(receiversFile(t, text))
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -82,7 +84,7 @@ func TestMistakenMatchGetsNothing(t *testing.T) {
 	}
 }
 
-func TestReachesNobody(t *testing.T) {
+func TestReachesNoReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limited = "only+http://a.localhost\n match: {namespace=\"shop\"}\n"
 		for _, tt := range []struct {
@@ -95,11 +97,12 @@ func TestReachesNobody(t *testing.T) {
 			{limited, nil, firing("shop", "a"), false},
 			{limited, nil, withSeverity(firing("bank", "a"), "none"), false},
 			{limited, []string{"http://localhost"}, firing("bank", "a"), false},
+			{limited + " min-severity: critical", nil, withSeverity(firing("shop", "a"), "warning"), true},
 			{limited + "http://b.localhost", nil, firing("bank", "a"), false},
 		} {
 			n := startNotifier(t, alert.Config{NotifyFile: receiversFile(t, tt.receivers), Alertmanagers: tt.alertmanagers}, nil)
 			time.Sleep(time.Second)
-			if got := n.ReachesNobody(tt.alert.Labels); got != tt.want {
+			if got := n.ReachesNoReceiver(tt.alert.Labels); got != tt.want {
 				t.Errorf("%+v: got %t", tt, got)
 			}
 		}

@@ -16,16 +16,15 @@ import (
 )
 
 const (
-	// mirrorFor is how long a mirrored silence lasts if no aggregator renews it. It outlasts the alert's last post.
-	// It is renewed once renewAfter of that time has passed.
+	// mirrorFor is how long a mirrored silence lasts at least if no aggregator renews it. It is renewed after renewAfter.
 	mirrorFor, renewAfter = 15 * time.Minute, 5 * time.Minute
-	// mirrorStep limits each of the three steps of a mirror's update, because the alerts are posted afterwards.
-	mirrorStep = 4 * time.Second
-	// maxMirrored limits the silences that are in force.
-	maxMirrored = 1000
-	// Alertmanager keeps expired silences for five days. These limit them, so that a rule whose labels keep changing
-	// cannot fill its memory.
-	maxKept, maxKeptPerNamespace = 20_000, 5000
+	// mirrorStep limits each step of a mirror's update, because the alerts are posted afterwards.
+	mirrorStep = 3 * time.Second
+	// maxMirrored limits the firing alerts that get a silence, and maxSilenceBytes the size of each. That is about 60 labels.
+	maxMirrored, maxSilenceBytes = 1000, 5 << 10
+	// Alertmanager keeps expired silences for five days. These limit their size, so that a rule whose labels keep changing
+	// can neither fill its memory nor slow down the list.
+	maxKeptBytes, maxNamespaceBytes = 16 << 20, 2 << 20
 )
 
 // A mirror makes Rollcall's silences take effect in Alertmanager.
@@ -48,32 +47,40 @@ func newMirror(index *silence.Index, external map[string]string) *mirror {
 }
 
 // update makes the silences of one instance agree with some alerts. It adds before it removes, so no alert is unsilenced
-// in between.
-func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Alert) error {
-	reading, cancel := context.WithTimeout(ctx, mirrorStep)
-	defer cancel()
-	stored, err := api.silences(reading, m.author)
+// in between. It returns the number of silenced alerts in each namespace that a limit has left without a silence.
+func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Alert) (omitted map[string]int, _ error) {
+	var cancels []context.CancelFunc
+	defer func() {
+		for _, cancel := range cancels {
+			cancel()
+		}
+	}()
+	step := func() context.Context {
+		limited, cancel := context.WithTimeout(ctx, mirrorStep)
+		cancels = append(cancels, cancel)
+		return limited
+	}
+	stored, err := api.silences(step(), m.author)
 	if err != nil {
-		return fmt.Errorf("list the silences: %w", err)
+		return nil, fmt.Errorf("list the silences: %w", err)
 	}
 	p := newMirrorPlan(m, stored, alerts)
-	if names := p.silencedNames(); len(names) > 0 {
-		p.others, err = api.alerts(reading, names)
-		if err != nil {
-			err = fmt.Errorf("list the alerts: %w", err)
-		}
+	if names := p.names(); len(names) > 0 {
+		err = api.eachAlert(step(), names, p.known.add)
 	}
-	var writes []storedSilence
-	if err == nil { // Otherwise a new silence might cover the alerts of another sender.
-		writes, err = p.writes()
+	if err != nil {
+		err = fmt.Errorf("list the alerts: %w", err)
 	}
-	return cmp.Or(inStep(ctx, writes, api.put), inStep(ctx, p.obsolete(), api.expire), err)
+	// Without that list, a new silence might cover the alerts of another sender.
+	writes := p.writes(step(), err == nil)
+	obsolete := p.obsolete(step())
+	writeErr := applyAll(step(), writes, api.put)
+	expireErr := applyAll(step(), obsolete, api.expire)
+	return p.omitted, cmp.Or(err, writeErr, expireErr)
 }
 
-// inStep calls do for as many silences as time allows, and returns the first error.
-func inStep(ctx context.Context, all []storedSilence, do func(context.Context, storedSilence) error) (first error) {
-	ctx, cancel := context.WithTimeout(ctx, mirrorStep)
-	defer cancel()
+// applyAll calls do for the silences until ctx ends, and returns the first error.
+func applyAll(ctx context.Context, all []storedSilence, do func(context.Context, storedSilence) error) (first error) {
 	for i, s := range all {
 		if ctx.Err() != nil {
 			return fmt.Errorf("%d changes of silences wait for the next attempt, because Alertmanager is slow", len(all)-i)

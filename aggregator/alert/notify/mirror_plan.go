@@ -2,7 +2,7 @@ package notify
 
 import (
 	"cmp"
-	"fmt"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -17,38 +17,42 @@ import (
 type mirrorPlan struct {
 	*mirror
 	now time.Time
-	// inForce has this author's silences, sorted by ID. kept counts them by namespace, including the expired ones.
-	inForce map[labels.Labels][]storedSilence
-	kept    map[string]int
-	// covering has the silence of each alert, or nil if it has none.
+	// inForce has this author's silences, sorted by ID. keptBytes has their size by namespace, including the expired ones.
+	inForce   map[labels.Labels][]storedSilence
+	keptBytes map[string]int
+	// alerts has the aggregator's alerts, and covering the silence of each that has one.
+	alerts   map[labels.Labels]*alert.Alert
 	covering map[labels.Labels]*silence.Silence
-	// byName has the keys of covering, and others the alerts that Alertmanager has from any sender.
-	byName, others map[string][]labels.Labels
+	// known has those alerts, and the alerts that Alertmanager has from any sender.
+	known alertIndex
+	// omitted counts, by namespace, the silenced alerts that get no silence because of a limit.
+	omitted map[string]int
 }
 
 func newMirrorPlan(m *mirror, stored []storedSilence, alerts []alert.Alert) *mirrorPlan {
 	p := &mirrorPlan{
-		mirror: m, now: time.Now(), inForce: map[labels.Labels][]storedSilence{}, kept: map[string]int{},
-		covering: map[labels.Labels]*silence.Silence{}, byName: map[string][]labels.Labels{},
+		mirror: m, now: time.Now(), inForce: map[labels.Labels][]storedSilence{}, keptBytes: map[string]int{},
+		alerts: map[labels.Labels]*alert.Alert{}, covering: map[labels.Labels]*silence.Silence{}, omitted: map[string]int{},
 	}
 	slices.SortFunc(stored, func(a, b storedSilence) int { return cmp.Compare(a.ID, b.ID) })
 	for _, s := range stored {
 		l := s.alert()
-		p.kept[l.Get("namespace")]++
+		p.keptBytes[l.Get("namespace")] += sizeOf(s.Matchers)
 		if !s.isExpired() {
 			p.inForce[l] = append(p.inForce[l], s)
 		}
 	}
 	for i := range alerts {
 		a := &alerts[i]
-		found := p.find(a.Labels, a.Annotations)
-		other, isRepeat := p.covering[a.Labels]
-		if !isRepeat {
-			p.byName[a.Name()] = append(p.byName[a.Name()], a.Labels)
-		}
-		// A team's rule may imitate the labels of a rule that only administrators may silence.
-		if !isRepeat || other != nil {
+		p.alerts[a.Labels] = a
+		if found := p.find(a.Labels, a.Annotations); found != nil {
 			p.covering[a.Labels] = found
+		}
+	}
+	names := p.names()
+	for l := range p.alerts {
+		if _, isNeeded := slices.BinarySearch(names, l.Get(labels.AlertName)); isNeeded {
+			p.known.add(l.Map())
 		}
 	}
 	return p
@@ -67,42 +71,21 @@ func (p *mirrorPlan) find(l, annotations labels.Labels) *silence.Silence {
 	return nil
 }
 
-// silencedNames returns the sorted names of the silenced alerts.
-func (p *mirrorPlan) silencedNames() []string {
+// names returns the sorted names of the alerts that have a silence on either side.
+func (p *mirrorPlan) names() []string {
 	names := map[string]bool{}
-	for l, s := range p.covering {
-		if s != nil {
-			names[l.Get(labels.AlertName)] = true
-		}
+	for l := range p.covering {
+		names[l.Get(labels.AlertName)] = true
+	}
+	for l := range p.inForce {
+		names[l.Get(labels.AlertName)] = true
 	}
 	return slices.Sorted(maps.Keys(names))
 }
 
-// furtherLabels returns the sorted names of the further labels of all alerts that have the labels l. A silence for l must
-// exclude them, because Alertmanager ignores the labels that it does not mention.
-func (p *mirrorPlan) furtherLabels(l labels.Labels) []string {
-	name, size := l.Get(labels.AlertName), l.Len()
-	further := map[string]bool{}
-	for _, all := range [][]labels.Labels{p.byName[name], p.others[name]} {
-		for _, other := range all {
-			if other.Len() > size && includes(other, l) {
-				other.Range(func(label labels.Label) { further[label.Name] = true })
-			}
-		}
-	}
-	maps.DeleteFunc(further, func(name string, _ bool) bool { return l.Has(name) })
-	return slices.Sorted(maps.Keys(further))
-}
-
-func includes(all, some labels.Labels) bool {
-	ok := true
-	some.Range(func(label labels.Label) { ok = ok && all.Get(label.Name) == label.Value })
-	return ok
-}
-
 // exact returns the first silence in force that covers only the alert l, or nil.
 func (p *mirrorPlan) exact(l labels.Labels) *storedSilence {
-	further := p.furtherLabels(l)
+	further := p.known.furtherLabels(l)
 	i := slices.IndexFunc(p.inForce[l], func(s storedSilence) bool { return s.excludes(further) })
 	if i < 0 {
 		return nil
@@ -110,51 +93,67 @@ func (p *mirrorPlan) exact(l labels.Labels) *storedSilence {
 	return &p.inForce[l][i]
 }
 
-// writes returns the silences to create or to renew. The error reports those that exceed a limit.
-func (p *mirrorPlan) writes() (all []storedSilence, _ error) {
-	silenced := p.silencedInTurns()
-	omitted := max(len(silenced)-maxMirrored, 0)
-	var kept int
-	for _, n := range p.kept {
-		kept += n
+// writes returns the silences to renew, and those to create if mayCreate is set. It omits the rest once ctx has ended.
+func (p *mirrorPlan) writes(ctx context.Context, mayCreate bool) (all []storedSilence) {
+	var keptBytes int
+	for _, n := range p.keptBytes {
+		keptBytes += n
 	}
-	for _, l := range silenced[:len(silenced)-omitted] {
-		origin := p.covering[l]
-		end := p.now.Add(mirrorFor)
-		isFinal := !origin.Until.IsZero() && origin.Until.Before(end)
-		if isFinal {
-			end = origin.Until
-		}
+	for i, l := range p.silencedInTurns() {
 		namespace := l.Get("namespace")
-		switch s := p.exact(l); {
-		case s == nil && (kept >= maxKept || p.kept[namespace] >= maxKeptPerNamespace):
-			omitted++
-		case s == nil:
-			kept++
-			p.kept[namespace]++
+		if i >= maxMirrored || ctx.Err() != nil || sizeOf(matchersOf(l, nil)) > maxSilenceBytes {
+			p.omitted[namespace]++
+			continue
+		}
+		if s := p.exact(l); s != nil {
+			all = append(all, p.renewal(l, *s)...)
+			continue
+		}
+		matchers := matchersOf(l, p.known.furtherLabels(l))
+		size := sizeOf(matchers)
+		hasRoom := keptBytes+size <= maxKeptBytes && p.keptBytes[namespace]+size <= maxNamespaceBytes
+		switch {
+		case size > maxSilenceBytes || !hasRoom:
+			p.omitted[namespace]++
+		case mayCreate:
+			keptBytes += size
+			p.keptBytes[namespace] += size
+			end, _ := p.endOf(l)
 			// Alertmanager moves a start in the past to its own present, so its clock may be behind.
-			all = append(all, storedSilence{
-				Matchers: matchersOf(l, p.furtherLabels(l)), StartsAt: p.now.Add(-mirrorFor), EndsAt: end, CreatedBy: p.author, Comment: commentOf(origin),
-			})
-		case end.Sub(s.EndsAt) >= renewAfter, isFinal && end.Unix() != s.EndsAt.Unix():
-			renewed := *s
-			renewed.EndsAt = end
-			renewed.Comment = commentOf(origin)
-			all = append(all, renewed)
+			start := p.now.Add(-mirrorFor)
+			all = append(all, storedSilence{Matchers: matchers, StartsAt: start, EndsAt: end, CreatedBy: p.author, Comment: commentOf(p.covering[l])})
 		}
 	}
-	if omitted > 0 {
-		const text = "%d silenced alerts are not silenced in Alertmanager: it gets at most %d silences at a time, and %d for a namespace until it forgets them"
-		return all, fmt.Errorf(text, omitted, maxMirrored, maxKeptPerNamespace)
-	}
-	return all, nil
+	return all
 }
 
-// silencedInTurns returns the silenced alerts: the first of each namespace, then the second, and so on. One namespace then
-// cannot use up the limit.
+// endOf returns when the silence of an alert should end. Unless Rollcall's silence ends earlier, that is after Alertmanager
+// would resolve the alert if all aggregators died.
+func (p *mirrorPlan) endOf(l labels.Labels) (end time.Time, isFinal bool) {
+	end = p.now.Add(max(mirrorFor, lifetimes*p.alerts[l].Interval+renewAfter+time.Minute))
+	if until := p.covering[l].Until; !until.IsZero() && until.Before(end) {
+		return until, true
+	}
+	return end, false
+}
+
+// renewal returns the silence of an alert with a new end, or nothing if that is not due.
+func (p *mirrorPlan) renewal(l labels.Labels, s storedSilence) []storedSilence {
+	end, isFinal := p.endOf(l)
+	hasOtherEnd := isFinal && end.Unix() != s.EndsAt.Unix()
+	if end.Sub(s.EndsAt) < renewAfter && !hasOtherEnd {
+		return nil
+	}
+	s.EndsAt = end
+	s.Comment = commentOf(p.covering[l])
+	return []storedSilence{s}
+}
+
+// silencedInTurns returns the silenced alerts that fire: the first of each namespace, then the second, and so on. One namespace
+// then cannot use up a limit. The silence of a resolved alert lapses.
 func (p *mirrorPlan) silencedInTurns() []labels.Labels {
 	all := slices.SortedFunc(maps.Keys(p.covering), labels.Compare)
-	all = slices.DeleteFunc(all, func(l labels.Labels) bool { return p.covering[l] == nil })
+	all = slices.DeleteFunc(all, func(l labels.Labels) bool { return p.alerts[l].State != alert.Firing })
 	turns, counts := map[labels.Labels]int{}, map[string]int{}
 	for _, l := range all {
 		namespace := l.Get("namespace")
@@ -165,24 +164,29 @@ func (p *mirrorPlan) silencedInTurns() []labels.Labels {
 	return all
 }
 
-// obsolete returns the silences to expire: those that cover too much, duplicates, and those whose origin is gone. A silence
-// whose alert is unknown stays otherwise, because another aggregator may have evaluated that alert first.
-func (p *mirrorPlan) obsolete() (all []storedSilence) {
+// obsolete returns the silences to expire: first those whose origin is gone, and then, until ctx ends, duplicates and those that
+// cover too much. A silence whose alert is unknown stays otherwise, because another aggregator may have evaluated that alert first.
+func (p *mirrorPlan) obsolete(ctx context.Context) []storedSilence {
+	var ended, replaced []storedSilence
 	isLoading := p.index.Loading()
 	for _, l := range slices.SortedFunc(maps.Keys(p.inForce), labels.Compare) {
-		origin, isKnown := p.covering[l]
-		if !isKnown {
+		origin := p.covering[l]
+		if p.alerts[l] == nil {
 			origin = p.find(l, labels.EmptyLabels())
 		}
-		var keep *storedSilence
-		if origin != nil || isLoading {
-			keep = p.exact(l)
+		if origin == nil && !isLoading {
+			ended = append(ended, p.inForce[l]...)
+			continue
 		}
+		if ctx.Err() != nil {
+			continue
+		}
+		keep := p.exact(l)
 		for _, s := range p.inForce[l] {
 			if keep == nil || s.ID != keep.ID {
-				all = append(all, s)
+				replaced = append(replaced, s)
 			}
 		}
 	}
-	return all
+	return append(ended, replaced...)
 }

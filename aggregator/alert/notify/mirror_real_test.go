@@ -141,7 +141,7 @@ func TestSilencesInAlertmanager_Slow(t *testing.T) {
 	silenced, loud := firing("shop", `cart "1"`), forAdministrators(firing("shop", "loud"))
 
 	m := run()
-	inhibited := forAdministrators(withSeverity(firing("shop", "inhibited"), "warning"))
+	inhibited := withSeverity(loud, "warning")
 	watchdog := withLabel(withSeverity(firing("", "dog"), "none"), "alertname", "Watchdog")
 	m.post(index, true, silenced, loud, inhibited, watchdog, withSeverity(firing("bank", "helper"), "none"))
 	m.expect("/people loud", "/heartbeat dog")

@@ -1,9 +1,9 @@
 package notify
 
 import (
+	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,10 +37,10 @@ func forAdministrators(a alert.Alert) alert.Alert {
 
 // mirrored applies the plans of a mirror to a list of silences.
 type mirrored struct {
-	t      *testing.T
-	index  *silence.Index
-	stored []storedSilence
-	err    error
+	t       *testing.T
+	index   *silence.Index
+	stored  []storedSilence
+	omitted map[string]int
 }
 
 func withMirror(t *testing.T, test func(m *mirrored)) {
@@ -51,9 +51,9 @@ func withMirror(t *testing.T, test func(m *mirrored)) {
 func (m *mirrored) update(wantWrites, wantExpired int, alerts ...alert.Alert) {
 	m.t.Helper()
 	p := newMirrorPlan(newMirror(m.index, nil), slices.Clone(m.stored), alerts)
-	writes, err := p.writes()
-	obsolete := p.obsolete()
-	m.err = err
+	writes := p.writes(m.t.Context(), true)
+	obsolete := p.obsolete(m.t.Context())
+	m.omitted = p.omitted
 	if len(writes) != wantWrites || len(obsolete) != wantExpired {
 		m.t.Fatalf("%d silences are written and %d expired, want %d and %d", len(writes), len(obsolete), wantWrites, wantExpired)
 	}
@@ -81,6 +81,38 @@ func (m *mirrored) wantMuted(want bool, a alert.Alert) {
 	if isMuted != want {
 		m.t.Errorf("%v is muted: %t, want %t", a.Labels, isMuted, want)
 	}
+}
+
+func (m *mirrored) wantOmitted(want string) {
+	m.t.Helper()
+	if got := fmt.Sprint(m.omitted); got != want {
+		m.t.Errorf("the omitted alerts are %s, want %s", got, want)
+	}
+}
+
+func TestMirrorOutlastsSlowRule(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		a := firing("shop", "cart")
+		a.Interval = 5 * time.Minute
+		silenceNamespace(m.index, "shop", time.Time{})
+		m.update(1, 0, a)
+		time.Sleep(renewAfter - time.Second)
+		m.update(0, 0, a)
+		time.Sleep(lifetimes * a.Interval)
+		m.wantMuted(true, a)
+	})
+}
+
+func TestMirrorStopsPlanningInTime(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		silenceNamespace(m.index, "shop", time.Time{})
+		ended, cancel := context.WithCancel(m.t.Context())
+		cancel()
+		p := newMirrorPlan(newMirror(m.index, nil), nil, []alert.Alert{firing("shop", "cart")})
+		if writes := p.writes(ended, true); len(writes) > 0 || p.omitted["shop"] != 1 {
+			t.Errorf("got %v, and omitted %v", writes, p.omitted)
+		}
+	})
 }
 
 func TestMirrorFollowsSilence(t *testing.T) {
@@ -129,8 +161,7 @@ func TestMirrorCoversNoFurtherAlert(t *testing.T) {
 		m.wantMuted(false, wider)
 		m.update(0, 0, own)
 
-		m.update(0, 1, own, forAdministrators(own))
-		m.update(0, 0, forAdministrators(own), own)
+		m.update(0, 1, forAdministrators(own)) // A trusted rule has taken over these labels.
 
 		m.update(1, 0, own)
 		m.update(0, 1, forAdministrators(withLabel(own, "node", "a"))) // The silence has outlasted its alert.
@@ -177,17 +208,28 @@ func TestMirrorLimitsNamespace(t *testing.T) {
 		}
 		m.update(maxMirrored, 0, alerts...)
 		m.wantMuted(true, quiet)
-		if m.err == nil || !strings.HasPrefix(m.err.Error(), "1 silenced alerts") {
-			t.Errorf("got the error %v", m.err)
+		m.wantOmitted("map[noisy:1]")
+
+		// Resolved alerts take no turn.
+		for i := range alerts {
+			alerts[i] = resolved(alerts[i])
 		}
+		m.update(1, 0, append(alerts, firing("noisy", "new"))...)
+		m.wantOmitted("map[]")
 
 		expired := storedSilence{Matchers: matchersOf(alerts[1].Labels, nil)}
 		expired.Status.State = "expired"
-		m.stored = slices.Repeat([]storedSilence{expired}, maxKeptPerNamespace)
-		m.update(1, 0, alerts[:2]...)
-		if m.err == nil {
-			t.Error("the omitted silence is not reported")
+		m.stored = slices.Repeat([]storedSilence{expired}, maxNamespaceBytes/sizeOf(expired.Matchers))
+		m.update(1, 0, quiet, firing("noisy", "new"))
+		m.wantOmitted("map[noisy:1]")
+
+		m.stored = nil
+		large := firing("noisy", "large")
+		for i := range 100 {
+			large = withLabel(large, fmt.Sprint("label", i), "value")
 		}
+		m.update(1, 0, quiet, large, firing("noisy", "large"))
+		m.wantOmitted("map[noisy:2]")
 	})
 }
 
@@ -205,7 +247,8 @@ func TestAlertsArePostedIfMirrorFails(t *testing.T) {
 			t.Error("the alert was not posted")
 		}
 		all := n.Destinations()
-		if all[0].Error != "" || all[1].Name != "alertmanager-1-silences" || all[1].Error == "" || !n.AlertmanagerIgnoresSilences() {
+		_, differ := n.AlertmanagerSilences(func(string) bool { return true })
+		if all[0].Error != "" || all[1].Name != "alertmanager-1-silences" || all[1].Error == "" || !differ {
 			t.Errorf("the destinations are %+v", all)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -119,19 +120,29 @@ func (n *Notifier) Alertmanagers() []string {
 	return urls
 }
 
-// AlertmanagerIgnoresSilences reports whether an Alertmanager may notify of silenced alerts, because they are not mirrored,
-// or because that fails.
-func (n *Notifier) AlertmanagerIgnoresSilences() bool {
-	return slices.ContainsFunc(n.alertmanagers, func(a *alertmanager) bool { return a.mirror == nil || a.mirrorLog.Err() != nil })
+// AlertmanagerSilences reports whether an Alertmanager ignores the silences, and whether it should follow them but does
+// not, in any of some namespaces.
+func (n *Notifier) AlertmanagerSilences(visible alert.Visible) (areIgnored, differ bool) {
+	for _, a := range n.alertmanagers {
+		areIgnored = areIgnored || a.mirror == nil
+		differ = differ || a.mirrorLog.Err() != nil
+		for namespace := range *a.unmirrored.Load() {
+			differ = differ || visible(namespace)
+		}
+	}
+	return areIgnored, differ
 }
 
-// ReachesNobody reports whether there is no Alertmanager, and the options match exclude an alert from all receivers.
-func (n *Notifier) ReachesNobody(l labels.Labels) bool {
+// ReachesNoReceiver reports whether there is no Alertmanager, and the options of all receivers exclude an alert.
+func (n *Notifier) ReachesNoReceiver(l labels.Labels) bool {
 	a := &alert.Alert{Labels: l}
 	if n.direct == nil || len(n.alertmanagers) > 0 || a.Level() == alert.LevelNone {
 		return false
 	}
-	return isUnwanted(n.direct.report.Load().receivers, subjectOf(a, n.direct.cfg.Labels))
+	receivers := n.direct.report.Load().receivers
+	s := subjectOf(a, n.direct.cfg.Labels)
+	gets := func(r *receiver) bool { return r.wants(s) && a.Level() >= r.minLevel }
+	return len(receivers) > 0 && !slices.ContainsFunc(receivers, gets)
 }
 
 // A Status describes a destination.
@@ -183,6 +194,13 @@ func (n *Notifier) Page() obs.Page {
 		for _, s := range p.Destinations {
 			if s.Error != "" {
 				p.Problems = append(p.Problems, s.Name+": "+s.Error)
+			}
+		}
+		for _, a := range n.alertmanagers {
+			omitted := *a.unmirrored.Load()
+			for _, namespace := range slices.Sorted(maps.Keys(omitted)) {
+				const text = "%s: %d silenced alerts of the namespace %q are not silenced there, because they are too many or have too many labels."
+				p.Problems = append(p.Problems, fmt.Sprintf(text, a.name, omitted[namespace], namespace))
 			}
 		}
 		if n.direct != nil {

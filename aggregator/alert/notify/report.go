@@ -117,9 +117,13 @@ func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[strin
 		to := slices.DeleteFunc(slices.Clone(g.Told), func(id string) bool { return m.receiver(id).minLevel != level })
 		if len(g.Firing) == 0 { // A receiver may have got the start before its lowest level was raised.
 			level = alert.LevelNone
-		} else { // If its option match no longer selects the group, it gets only the last end.
-			to = slices.DeleteFunc(to, func(id string) bool { return !m.receiver(id).wants(g.subject) })
 		}
+		// A receiver may have been limited since the start. An incident of PagerDuty would otherwise stay open for good.
+		to = slices.DeleteFunc(to, func(id string) bool {
+			r := m.receiver(id)
+			closesIncident := r.kind == pagerDuty && len(g.Firing) == 0
+			return !r.wants(g.subject) && !closesIncident
+		})
 		var gone []listedAlert
 		for _, id := range slices.Sorted(maps.Keys(vanished)) {
 			if r := vanished[id]; r.reaches(level) {

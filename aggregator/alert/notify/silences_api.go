@@ -47,6 +47,16 @@ func matchersOf(l labels.Labels, absent []string) (all []matcher) {
 	return all
 }
 
+// sizeOf estimates the JSON of a silence with some matchers, in bytes.
+func sizeOf(matchers []matcher) int {
+	const ofSilence, ofMatcher = 600, 56
+	size := ofSilence
+	for _, m := range matchers {
+		size += ofMatcher + len(m.Name) + len(m.Value)
+	}
+	return size
+}
+
 func (s *storedSilence) isExpired() bool { return s.Status.State == "expired" }
 
 // alert returns the labels that the silence requires.
@@ -90,21 +100,19 @@ func (a *silencesAPI) silences(ctx context.Context, author string) (all []stored
 	return all, err
 }
 
-// alerts returns the labels of the current alerts with some names, by name.
-func (a *silencesAPI) alerts(ctx context.Context, names []string) (map[string][]labels.Labels, error) {
+// eachAlert calls each with the labels of the current alerts that have one of some sorted names.
+func (a *silencesAPI) eachAlert(ctx context.Context, names []string, each func(map[string]string)) error {
 	u := *a.alertsURL
 	if pattern := strings.Join(names, "|"); plainNames.MatchString(pattern) {
 		query := u.Query()
 		query.Set("filter", labels.AlertName+`=~"`+pattern+`"`)
 		u.RawQuery = query.Encode()
 	}
-	all := map[string][]labels.Labels{}
-	err := eachListed(ctx, a, &u, func(listed struct{ Labels map[string]string }) {
-		if name := listed.Labels[labels.AlertName]; slices.Contains(names, name) {
-			all[name] = append(all[name], labels.FromMap(listed.Labels))
+	return eachListed(ctx, a, &u, func(listed struct{ Labels map[string]string }) {
+		if _, isNamed := slices.BinarySearch(names, listed.Labels[labels.AlertName]); isNamed {
+			each(listed.Labels)
 		}
 	})
-	return all, err
 }
 
 // plainNames matches a pattern that fits into a URL, and needs no quoting. Versions of Alertmanager differ in that.

@@ -849,14 +849,25 @@ groups:
       link: /alerts{{ with $labels.namespace }}/{{ . }}{{ end }}
 
   - alert: RollcallNotificationsFailing
-    expr: max by (receiver) (rollcall_notifications_failing) == 1
+    expr: max by (receiver) (rollcall_notifications_failing{receiver!~".+-silences"}) == 1
     for: 10m
     keep_firing_for: 5m
     labels: {severity: critical}
     annotations:
-      summary: A receiver or an Alertmanager does not accept notifications or silences.
+      summary: A receiver or an Alertmanager does not accept notifications.
       description: Rollcall cannot send notifications to {{ $labels.receiver }}.
       action: Read the error in the aggregator's log. Check that the Secret with the URLs exists, and check the URL and the network policies.
+      link: /
+
+  - alert: RollcallSilencesFailing
+    expr: max by (receiver) (rollcall_notifications_failing{receiver=~".+-silences"}) == 1
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: An Alertmanager gets alerts, but does not follow Rollcall's silences.
+      description: Rollcall cannot update {{ $labels.receiver }}.
+      action: Read the error in the aggregator's log. A proxy must allow /api/v2/silences, /api/v2/silence and reading /api/v2/alerts.
       link: /
 
   - alert: Watchdog

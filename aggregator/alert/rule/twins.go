@@ -76,18 +76,34 @@ func TwinsOf(name string) []string {
 	return slices.DeleteFunc(all, func(twin string) bool { return twin == "" || twin == name })
 }
 
-// TwinsByAlert returns, for each alert, the alerts of whose [TwinsOf] it is one.
-func TwinsByAlert() map[string][]string {
+// SilencingTwins returns a function that lists the other names whose silences cover an alert: those of whose [TwinsOf] it is
+// one. The silence of a built-in warning does not cover a critical alert of the stack, which may have both under one name.
+func SilencingTwins() func(name, severity string) []string {
+	severities := map[string]string{}
+	for _, g := range slices.Concat(Builtin(), BuiltinOfScraping()) {
+		for _, r := range g.Rules {
+			severities[r.Alert] = r.Labels["severity"]
+		}
+	}
 	var names []string
 	for _, twin := range Twins() {
 		names = append(append(names, twin.Stack), twin.Builtin...)
 	}
 	slices.Sort(names)
-	all := map[string][]string{}
+	ofAny, ofCritical := map[string][]string{}, map[string][]string{}
 	for _, name := range slices.Compact(names) {
+		severity, isBuiltin := severities[name]
 		for _, twin := range TwinsOf(name) {
-			all[twin] = append(all[twin], name)
+			ofAny[twin] = append(ofAny[twin], name)
+			if !isBuiltin || severity == "critical" {
+				ofCritical[twin] = append(ofCritical[twin], name)
+			}
 		}
 	}
-	return all
+	return func(name, severity string) []string {
+		if severity == "critical" {
+			return ofCritical[name]
+		}
+		return ofAny[name]
+	}
 }

@@ -21,20 +21,23 @@ func TestTwinsNameBuiltinAlerts(t *testing.T) {
 
 func TestSilenceCoversTwins(t *testing.T) {
 	index := silence.NewIndex(nil)
-	index.Twins = rule.TwinsByAlert()
+	index.Twins = rule.SilencingTwins()
 	for _, tt := range []struct {
-		silenced, alert string
-		want            bool
+		silenced, alert, severity string
+		want                      bool
 	}{
-		{"ContainerCrashLooping", "KubePodCrashLooping", true},
-		{"KubePodCrashLooping", "ContainerCrashLooping", true},
-		{"KubeJobFailed", "CronJobFailing", true},
-		{"JobFailed", "CronJobFailing", false}, // They only have the same twin.
-		{"KubePodCrashLooping", "ContainerOOMKilled", false},
+		{"ContainerCrashLooping", "KubePodCrashLooping", "warning", true},
+		{"KubePodCrashLooping", "ContainerCrashLooping", "warning", true},
+		{"VolumeFillingUp", "KubePersistentVolumeFillingUp", "warning", true},
+		{"VolumeFillingUp", "KubePersistentVolumeFillingUp", "critical", false},
+		{"VolumeAlmostFull", "KubePersistentVolumeFillingUp", "critical", true},
+		{"KubeJobFailed", "CronJobFailing", "warning", true},
+		{"JobFailed", "CronJobFailing", "warning", false}, // They only have the same twin.
+		{"KubePodCrashLooping", "ContainerOOMKilled", "warning", false},
 	} {
 		namespace := state.Ref{Kind: state.KindNamespace, Name: "shop"}
 		index.Set(namespace, []silence.Silence{{ID: "s", Object: namespace, Alert: tt.silenced}})
-		found := index.Find(labels.FromStrings(labels.AlertName, tt.alert, "namespace", "shop"), labels.EmptyLabels())
+		found := index.Find(labels.FromStrings(labels.AlertName, tt.alert, "namespace", "shop", "severity", tt.severity), labels.EmptyLabels())
 		if (found != nil) != tt.want {
 			t.Errorf("a silence of %s covers %s: %t", tt.silenced, tt.alert, found != nil)
 		}

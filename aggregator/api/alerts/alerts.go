@@ -35,7 +35,7 @@ type Alert struct {
 	Held string `json:"held,omitempty"`
 	// Silence holds back the alert's notifications. It has only its end if the caller may not see it.
 	Silence *silence.Silence `json:"silence,omitempty"`
-	// NoReceiver is set if all receivers are limited to other namespaces or alerts.
+	// NoReceiver is set if all receivers are limited to other namespaces, alerts or severities.
 	NoReceiver bool `json:"noReceiver,omitempty"`
 }
 
@@ -90,7 +90,7 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 	})
 	list := List{Alerts: newAlerts(all[:min(len(all), cmp.Or(limit, len(all)))]), Total: len(all), Enabled: true, Incomplete: incomplete}
 	for i, a := range list.Alerts {
-		list.Alerts[i].NoReceiver = s.Delivery != nil && s.Delivery.ReachesNobody(a.Labels)
+		list.Alerts[i].NoReceiver = s.Delivery != nil && s.Delivery.ReachesNoReceiver(a.Labels)
 	}
 	return list, s.addSilences(ctx, list.Alerts)
 }

@@ -230,6 +230,9 @@ RollcallRulesNotEvaluated:
 RollcallNotificationsFailing:
   title: Failing receivers
   query: max by (receiver) (rollcall_notifications_failing)
+RollcallSilencesFailing:
+  title: Alertmanagers whose silences fail
+  query: max by (receiver) (rollcall_notifications_failing{receiver=~".+-silences"})
 Watchdog:
   title: Time in which the alert fired
   query: max(ALERTS{alertname="Watchdog"})

@@ -19,13 +19,14 @@ type Silences struct {
 	Enabled bool `json:"enabled,omitempty"`
 	// Alertmanager is set if alerts also go to an Alertmanager, in which these silences may have no effect.
 	Alertmanager bool `json:"alertmanager,omitempty"`
+	// AlertmanagerDiffers is also set if they should have an effect, but it may lack some or still have earlier ones.
+	AlertmanagerDiffers bool `json:"alertmanagerDiffers,omitempty"`
 }
 
 // Silences returns the silences of a namespace or, if that is empty, all that the caller may see. If id is not
 // empty, it returns only those with that ID.
 func (s *Source) Silences(ctx context.Context, namespace, id string) (Silences, error) {
 	list := Silences{Silences: []silence.Silence{}, Enabled: s.Config.Enabled()}
-	list.Alertmanager = s.Delivery != nil && s.Delivery.AlertmanagerIgnoresSilences()
 	if !list.Enabled {
 		return list, nil
 	}
@@ -35,6 +36,11 @@ func (s *Source) Silences(ctx context.Context, namespace, id string) (Silences, 
 	}
 	if err := s.awaitAlerts(ctx); err != nil {
 		return Silences{}, err
+	}
+	if s.Delivery != nil {
+		areIgnored, differ := s.Delivery.AlertmanagerSilences(visible)
+		list.Alertmanager = areIgnored || differ
+		list.AlertmanagerDiffers = differ
 	}
 	all := slices.DeleteFunc(s.Index.List(), func(one silence.Silence) bool { return !visible(one.Namespace()) || id != "" && one.ID != id })
 	list.Silences, list.Total = append(list.Silences, all[:min(len(all), maxSilences)]...), len(all)

@@ -53,8 +53,8 @@ type Source struct {
 
 // A Delivery describes where alerts go. *notify.Notifier implements it.
 type Delivery interface {
-	AlertmanagerIgnoresSilences() bool
-	ReachesNobody(alert labels.Labels) bool
+	AlertmanagerSilences(alert.Visible) (areIgnored, differ bool)
+	ReachesNoReceiver(alert labels.Labels) bool
 }
 
 // restoreWait is how long a request waits for [Source.Restored], which follows readiness by about a second.

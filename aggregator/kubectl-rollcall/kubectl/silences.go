@@ -15,7 +15,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-const alertmanagerIgnores = "Alertmanager still notifies of silenced alerts. Set a silence there too, or see docs/alertmanager.md to let Rollcall do that."
+// alertmanagerRemark describes an Alertmanager that does not follow the silences.
+func alertmanagerRemark(list alerts.Silences) string {
+	if list.AlertmanagerDiffers {
+		return "Rollcall could not update all silences in Alertmanager, so other alerts may be silenced there. An aggregator's /debug/notifications has the cause."
+	}
+	return "Alertmanager still notifies of silenced alerts. Set a silence there too, or see docs/alertmanager.md to let Rollcall do that."
+}
 
 // newSilence returns the command that lists silences, with its subcommands.
 func newSilence(o *options) *cobra.Command {
@@ -91,7 +97,7 @@ func (r *silenceReport) remarks() (lines []string) {
 		lines = append(lines, "No silence is set in "+scope(r.namespace)+".")
 	}
 	if r.Alertmanager {
-		lines = append(lines, alertmanagerIgnores)
+		lines = append(lines, alertmanagerRemark(r.Silences))
 	}
 	return lines
 }

@@ -26,7 +26,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
-const aboutSilenceSet = `Hold back the direct messages of alerts for some time.
+const aboutSilenceSet = `Hold back the notifications of alerts for some time.
 
 With an object, the silence covers its alerts and those of its pods. Without
 one, it covers the namespace in -n, or else the cluster. An alert that still
@@ -183,7 +183,7 @@ func (o *options) confirmSilence(ctx context.Context, s *silence.Silence) (remar
 	case list.Silences[0].Error != "":
 		return nil, fmt.Errorf("%w: %s", errNoEffect, list.Silences[0].Error)
 	case list.Alertmanager:
-		remarks = append(remarks, alertmanagerIgnores)
+		remarks = append(remarks, alertmanagerRemark(list))
 	}
 	if s.Alert == "" {
 		return remarks, nil

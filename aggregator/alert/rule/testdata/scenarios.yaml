@@ -640,6 +640,7 @@
     rollcall_rule_sources_failing 1x59 0x120
     rollcall_rules_not_evaluated{namespace="shop", kind="PrometheusRule", name="web"} 1x29 2x29
     rollcall_notifications_failing{receiver="slack"} 1x59 0x120
+    rollcall_notifications_failing{receiver="alertmanager-1-silences"} 1x59 0x120
   fires:
   - 'RollcallHistoryLost{} 10-65'
   - 'RollcallRetentionAtRisk{limit="series"} 15-90'
@@ -649,6 +650,7 @@
   - 'RollcallRulesNotLoaded{} 15-60'
   - 'RollcallRulesNotEvaluated{kind="PrometheusRule", name="web", namespace="shop"} 15-65'
   - 'RollcallNotificationsFailing{receiver="slack"} 10-65'
+  - 'RollcallSilencesFailing{receiver="alertmanager-1-silences"} 10-65'
 - name: the CA of an earlier release is replaced soon, and the user's certificate is overdue and then missing
   series: |
     rollcall_certificate_deadline_timestamp_seconds{certificate="ca"} 63600x59

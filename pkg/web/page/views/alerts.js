@@ -24,6 +24,8 @@ import { count, duration, inPageZone, moment } from '../units.js';
  * @property {string} [error] Why the annotation is invalid.
  */
 
+/** @typedef {{silences: Silence[], alertmanager?: boolean, alertmanagerDiffers?: boolean}} SilenceList */
+
 /**
  * @typedef {object} Alert
  * @property {Labels} labels
@@ -196,10 +198,10 @@ export class AlertsView {
     }
   }
 
-  /** @returns {Promise<{silences: Silence[], alertmanager?: boolean}>} */
+  /** @returns {Promise<SilenceList>} */
   async silences() {
     try {
-      /** @type {Prometheus<{silences: Silence[], alertmanager?: boolean}>} */
+      /** @type {Prometheus<SilenceList>} */
       const { data } = await this.page.get('silences', this.where);
       return data;
     } catch (error) {
@@ -229,9 +231,9 @@ export class AlertsView {
 
   /**
    * @param {AlertList} list
-   * @param {{silences: Silence[], alertmanager?: boolean}} silences
+   * @param {SilenceList} silences
    */
-  showAlerts({ alerts, total = 0, incomplete }, { silences, alertmanager }) {
+  showAlerts({ alerts, total = 0, incomplete }, { silences, alertmanager, alertmanagerDiffers }) {
     const wanted = alerts.filter(({ labels }) => this.isFirst && labels.alertname === this.page.state.options.alert);
     for (const alert of wanted.slice(0, opened)) this.open.add(keyOf(alert));
     this.isFirst = false;
@@ -266,8 +268,10 @@ export class AlertsView {
       silences.length > 0 &&
         csvButton('silences', () => saveCSV({ name: 'silences', columns: silenceColumns }, silences)),
       section('Silences', silences.length, silenceList),
+      alertmanagerDiffers && h('p', { class: 'warm' }, 'Rollcall could not update all silences in Alertmanager.'),
       silences.length > 0 &&
         alertmanager &&
+        !alertmanagerDiffers &&
         h('p', { class: 'soft' }, 'Alertmanager still notifies of silenced alerts.'),
     );
     if (wanted.length) this.lists.querySelector('details[open]')?.closest('li')?.scrollIntoView({ block: 'nearest' });

@@ -351,19 +351,3 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	compat.Handler = withAllProcessors(cfg.processors, compat.Handler)
 	return a.serveCompat(ctx, cfg.Compat, compat)
 }
-
-// serveCompat adds the server of --prometheus-compat-listen, unless that is off.
-func (a *Aggregator) serveCompat(ctx context.Context, cfg promcompat.Config, s obs.Server) (err error) {
-	if cfg.Listen == "" {
-		return nil
-	}
-	s.Listener, err = a.listen(ctx, "--prometheus-compat-listen", cfg.Listen)
-	switch {
-	case err == nil:
-		a.servers = append(a.servers, s)
-	case cfg.Optional():
-		a.log.Warn("metrics of metrics-server-prom are not served; set --prometheus-compat-listen to another address, or to nothing", "err", err)
-		return nil
-	}
-	return err
-}

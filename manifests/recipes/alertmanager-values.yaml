@@ -48,7 +48,7 @@ config:
     target_matchers: ['severity="info"']
     equal: [cluster, alertname, namespace, pod, persistentvolumeclaim, node, instance]
   receivers:
-  # NOBODY IS NOTIFIED until you add slack_configs, email_configs or the like here.
+  # NO NOTIFICATION IS SENT until you add slack_configs, email_configs or the like here.
   - name: people
   # Add webhook_configs with the URL of a service that calls you when its requests stop.
   - name: heartbeat

@@ -76,8 +76,8 @@ func TwinsOf(name string) []string {
 	return slices.DeleteFunc(all, func(twin string) bool { return twin == "" || twin == name })
 }
 
-// SilencingTwins returns a function that lists the other names whose silences cover an alert: those of whose [TwinsOf] it is
-// one. The silence of a built-in warning does not cover a critical alert of the stack, which may have both under one name.
+// SilencingTwins returns a function that lists the other names whose silences cover an alert. It is the inverse of [TwinsOf],
+// except that the silence of a built-in warning does not cover a critical alert of the stack, which may have both under one name.
 func SilencingTwins() func(name, severity string) []string {
 	severities := map[string]string{}
 	for _, g := range slices.Concat(Builtin(), BuiltinOfScraping()) {

@@ -41,17 +41,20 @@ func TestFlagsOfManifests(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		program := "agent"
-		if strings.Contains(filepath.Base(file), "aggregator") || strings.Contains(string(text), "name: rollcall-aggregator") {
-			program = "aggregator"
-		}
-		if strings.Contains(string(text), "- "+forwarder.Name+"\n") {
-			program = "forwarder"
-		}
-		for _, m := range regexp.MustCompile(`(?m)^\s*(?:- |value: |args: \[.*)--([a-z-]+)`).FindAllStringSubmatch(string(text), -1) {
-			found++
-			if known[program].Lookup(m[1]) == nil {
-				t.Errorf("%s: rollcall-%s has no flag --%s", file, program, m[1])
+		// A component may have a patch for each program.
+		for patch := range strings.SplitSeq(string(text), "\n- target:\n") {
+			program := "agent"
+			if strings.Contains(filepath.Base(file), "aggregator") || strings.Contains(patch, "name: rollcall-aggregator") {
+				program = "aggregator"
+			}
+			if strings.Contains(patch, "- "+forwarder.Name+"\n") {
+				program = "forwarder"
+			}
+			for _, m := range regexp.MustCompile(`(?m)^\s*(?:- |value: |args: \[.*)--([a-z-]+)`).FindAllStringSubmatch(patch, -1) {
+				found++
+				if known[program].Lookup(m[1]) == nil {
+					t.Errorf("%s: rollcall-%s has no flag --%s", file, program, m[1])
+				}
 			}
 		}
 	}

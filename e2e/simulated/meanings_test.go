@@ -12,6 +12,8 @@ var meanings = map[string]string{
 
 	`sum by (workload) ( container_memory_working_set_bytes{namespace="shop", container!=""} * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{workload="web"})`: `sum by (workload) (container_memory{namespace="shop", workload="web"})`,
 
+	`count by (cluster) (kube_node_info)`: `count(capacity_cpu)`,
+
 	"fleet/Nodes/A":                              `count(node_cpu)`,
 	"fleet/Pods/A":                               `count(pod_cpu)`,
 	"fleet/CPU used/A":                           `sum(node_cpu)`,

@@ -49,9 +49,13 @@ type scaler struct {
 func podScalers() []scaler {
 	return []scaler{
 		{"counter", marketAPI + "/pods/*/web_requests?labelSelector=app%3Dcounter&metricLabelSelector=handler%3Dcheckout"},
-		{"gauge", marketAPI + "/pods/*/web_queue_length?labelSelector=app%3Dgauge"},
+		gaugeScaler(),
 		{"quantile", marketAPI + "/pods/*/pod:web_request_duration_seconds:p50?labelSelector=app%3Dquantile"},
 	}
+}
+
+func gaugeScaler() scaler {
+	return scaler{"gauge", marketAPI + "/pods/*/web_queue_length?labelSelector=app%3Dgauge"}
 }
 
 func objectScaler() scaler {
@@ -111,13 +115,16 @@ func (m *market) enable() {
 	m.awaitRollout()
 	m.awaitScale(allScalers(), 1, lowLoad)
 	m.awaitReplicas(workerScaler(), 0) // The queue is empty.
+	m.recordFirstPods()
+	m.checkComparison()
+}
 
+func (m *market) recordFirstPods() {
 	var pods corev1.PodList
 	m.env.decode(&pods, "get", "pods", "--namespace", marketNamespace)
 	for _, p := range pods.Items {
 		m.firstPods[p.Labels["app"]] = p
 	}
-	m.checkComparison()
 }
 
 // checkComparison runs the plugin's comparison. Rollcall is the registered provider, so only its own values exist.

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
@@ -24,6 +26,7 @@ func TestUpdateWithHostPath(t *testing.T) { updateFromRelease(t, "hostPath") }
 
 // updateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history must be the
 // same after an update with the manual's commands, and after helm rollback. So must the history between the two.
+// An autoscaler must work with each version, and uninstalling must leave nothing behind.
 func updateFromRelease(t *testing.T, volume string) {
 	checkout := os.Getenv(lastReleaseVariable)
 	if checkout == "" {
@@ -33,7 +36,7 @@ func updateFromRelease(t *testing.T, volume string) {
 	if err != nil {
 		t.Fatalf("ROLLCALL_SOAK: %v", err)
 	}
-	c := startCluster(t, cluster.Config{Nodes: 4, Images: updateImages(checkout)}, rollcall, "shop")
+	c := startCluster(t, cluster.Config{Nodes: 4, Images: updateImages(checkout)}, rollcall, "shop", marketNamespace)
 	u := newUsage(t, c)
 	departing := c.Nodes[3]
 	u.kubectl([]byte(u.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
@@ -50,7 +53,12 @@ func updateFromRelease(t *testing.T, volume string) {
 	u.must("helm install rollcall " + checkout + "/manifests/chart" + wait + values + " --set image.tag=" + oldTag + ",persistence.type=" + volume)
 	u.service = u.address()
 	began := time.Now()
-	time.Sleep(duration / 2)
+	m := &market{usage: u, firstPods: map[string]corev1.Pod{}}
+	scalers := []scaler{gaugeScaler()}
+	m.createNamespace(marketNamespace, "testdata/update-autoscaler.yaml")
+	m.awaitScale(scalers, 1, lowLoad)
+	m.recordFirstPods()
+	time.Sleep(time.Until(began.Add(duration / 2)))
 	u.rollOut()
 	u.kubectl([]byte(u.readFile("testdata/update.yaml")), "apply", "-f", "-")
 	if err := departing.PowerOff(); err != nil {
@@ -68,6 +76,8 @@ func updateFromRelease(t *testing.T, volume string) {
 	old.check(u.fleet, "after the update")
 	u.hasSeries(`up{job="coredns"} == 1`)
 	u.prints("kubectl top pods --namespace shop", "cart")
+	m.setPod(m.firstPods["gauge"], "/load", highLoad)
+	m.awaitScale(scalers, 2, (lowLoad+highLoad)/2)
 	between := u.takeSnapshot(updated, queries, "rollout")
 	old.check(u.fleet, "before the rollback")
 
@@ -76,10 +86,15 @@ func updateFromRelease(t *testing.T, volume string) {
 	old.check(u.fleet, "after the rollback")
 	between.check(u.fleet, "after the rollback")
 	u.prints("kubectl top pods --namespace shop", "cart")
+	m.setPod(m.firstPods["gauge"], "/load", lowLoad)
+	m.awaitScale(scalers, 1, lowLoad)
 
 	// Aggregators that had lost the alert's state would send it again within this time.
 	time.Sleep(3 * time.Minute)
 	if got := hook.named("ShopIsOpen"); len(got) != 1 {
 		t.Errorf("the messages about an alert that never ended are %v", got)
 	}
+
+	u.must("helm uninstall rollcall" + wait)
+	u.removed()
 }

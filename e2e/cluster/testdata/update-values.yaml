@@ -2,7 +2,8 @@
 image: {registry: rollcall.test}
 metricsApi: {enabled: true}
 sources: {host: true, kubeletMetrics: true}
-scrape: {enabled: true}
+scrape: {enabled: true, annotations: true}
+customMetrics: {enabled: true}
 alerts:
   secret: rollcall-notify
   rules:

@@ -39,7 +39,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help build demo try cluster bench microbench images release push reference generate clean
+.PHONY: help build demo try cluster bench microbench images release push reference pictures generate clean
 
 help: ## print this
 	@awk -F ':.* ## ' '/^[a-z0-9-]+:.* ## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -98,6 +98,9 @@ push: ## push the images of make release to IMAGE_PREFIX; needs skopeo
 reference: ## generate docs/reference from the code
 	$(GO) test -short -run '^TestReference' ./e2e/deps ./pkg/apiv1 ./pkg/state/kubemetrics ./aggregator/alert/rule ./aggregator/api/prometheus ./aggregator/kubectl-rollcall/kubectl \
 		./aggregator/scrape/monitor ./manifests -update
+
+pictures: ## take the pictures of the README and the tutorial; needs Chromium
+	$(GO) test -count=1 -run '^TestStory_Slow$$/^tutorial$$' ./e2e/live/web -update
 
 # protoc comes from the system (apt-get install protobuf-compiler), its Go
 # plugin from go.mod, so that code and runtime are of the same version.

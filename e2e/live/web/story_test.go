@@ -23,6 +23,7 @@ func TestStory_Slow(t *testing.T) {
 		name string
 		test func(*tab, *story)
 	}{
+		{"tutorial", testTutorial},
 		{"who caused the spike", testSpike},
 		{"what happened at night", testNight},
 		{"why the node died", testDeadNode},

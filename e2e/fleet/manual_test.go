@@ -47,7 +47,7 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 			t.Fatalf("%s has only %d commands", page, len(examples))
 		}
 		for _, e := range examples {
-			if page != "README.md" && page != "docs/tutorial.md" {
+			if page != "docs/tutorial.md" {
 				e.output = "" // It is not from the demo.
 			}
 			if strings.Contains(e.command, "/heal") {

@@ -26,7 +26,7 @@ func TestUpdateWithHostPath(t *testing.T) { updateFromRelease(t, "hostPath") }
 
 // updateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history must be the
 // same after an update with the manual's commands, and after helm rollback. So must the history between the two.
-// An autoscaler must work with each version, and uninstalling must leave nothing behind.
+// An autoscaler must work with each version, and uninstalling must leave no object behind.
 func updateFromRelease(t *testing.T, volume string) {
 	checkout := os.Getenv(lastReleaseVariable)
 	if checkout == "" {

@@ -35,12 +35,18 @@ func comparePods(b *tab, s *story, keep func(namespace, pod, node string) bool) 
 	}
 }
 
+// selectSpike drags over a spike in the memory chart of the last hour.
+func (u *user) selectSpike(spike incident) {
+	u.t.Helper()
+	share := func(second int64) float64 { return 1 - time.Since(time.Unix(second, 0)).Hours() }
+	// The margins also cover the width of the axis labels.
+	u.selectPeriod(memoryChart+" canvas", share(spike.From-300), share(spike.To+600))
+}
+
 func testSpike(b *tab, s *story) {
 	spike := s.incident("spike")
 	u := visit(b, s.page)
-	// The margins also cover the width of the axis labels.
-	share := func(second int64) float64 { return 1 - time.Since(time.Unix(second, 0)).Hours() }
-	u.selectPeriod(memoryChart+" canvas", share(spike.From-300), share(spike.To+600))
+	u.selectSpike(spike)
 	if from, to := b.period(); from > spike.At || to < spike.To {
 		b.t.Fatalf("selected %s to %s, which lacks the spike", clock(from), clock(to))
 	}

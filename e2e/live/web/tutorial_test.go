@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
@@ -19,11 +18,13 @@ const picturesDir = "../../../docs/images"
 // manualScreen is narrow enough that its text stays legible in a column of the manual.
 var manualScreen = screen{"manual", 1200, 900, 1}
 
-// testTutorial takes the steps of docs/tutorial.md in their order. Each step begins where the previous one has ended.
+// testTutorial takes steps 2 to 5 of docs/tutorial.md. Each step begins where the previous one has ended, with a new count
+// of clicks.
 func testTutorial(b *tab, s *story) {
 	b.show(manualScreen, "light")
 	defer b.show(desktop, "light")
-	visit(b, s.page)
+	b.complete(s.page)
+	b.drawn()
 	b.manualPicture("page", "header", ".breakdown")
 
 	findLeak(&user{tab: b}, s.incident("leak"))
@@ -41,7 +42,7 @@ func backToCluster(u *user) {
 }
 
 func findLeak(u *user, leak incident) {
-	u.follow("#problems a", leak.Pod)
+	u.follow("#problems li[data-type=oom_kill] a", leak.Pod)
 	u.follow("#ranges a", "6h")
 	u.shows("#growth", "reaches its limit at about")
 	u.manualPicture("leak", "h1", ".chart")
@@ -49,13 +50,12 @@ func findLeak(u *user, leak incident) {
 
 func findSpike(u *user, spike incident) {
 	u.follow(".breakdown nav a", "pods")
-	share := func(second int64) float64 { return 1 - time.Since(time.Unix(second, 0)).Hours() }
-	u.selectPeriod(memoryChart+" canvas", share(spike.From-300), share(spike.To+600))
+	u.selectSpike(spike)
 	await(u.tab, text(firstRow), spike.Pod)
 }
 
 func findEndpoint(u *user, rollout incident) {
-	u.follow("#problems a", rollout.Namespace+"/"+rollout.Workload.Name)
+	u.follow("#problems li[data-type=bad_rollout] a", rollout.Namespace+"/"+rollout.Workload.Name)
 	u.click("#traffic nav a", "endpoint")
 	for _, chart := range []string{errorChart, latencyChart} {
 		await(u.tab, text(chart+" .legend span")+`.split(/\s/)[0]`, "/payment")

@@ -131,7 +131,7 @@ func TestOrder(t *testing.T) {
 			app := f.run(f.node(), "shop/cart/1", "app")[0]
 			f.begin()
 			f.until(92)
-			old := app.last
+			old := app.lastSample()
 			f.expect("shop/cart", "app 100m 64Mi @80 20s")
 			f.until(107)
 			f.expect("shop/cart", "app 100m 64Mi @90 10s")

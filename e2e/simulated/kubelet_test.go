@@ -123,6 +123,13 @@ func (e *entity) saysNow(says func(*model.Sample)) {
 	e.says = says
 }
 
+// lastSample returns the last measurement.
+func (e *entity) lastSample() model.Sample {
+	e.kubelet.mu.Lock()
+	defer e.kubelet.mu.Unlock()
+	return e.last
+}
+
 // end has the kubelet forget it.
 func (e *entity) end() { e.change(func() { e.gone = true }) }
 

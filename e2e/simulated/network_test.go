@@ -121,6 +121,14 @@ func (n *network) leave(node string) {
 	delete(n.listeners, netip.AddrPortFrom(m.Addr, m.PeerPort))
 }
 
+// isListening reports whether a node's agent runs. Another goroutine may be stopping it.
+func (n *network) isListening(node string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m := n.members[node]
+	return n.listeners[netip.AddrPortFrom(m.Addr, m.PeerPort)] != nil
+}
+
 // A link is one member's view of the network. It implements [app.Gossip], and is safe for concurrent use.
 type link struct {
 	*network

@@ -175,7 +175,7 @@ func (s *turnover) judgeAndCount(a *aggregator, q *scrapeQuery) {
 	s.judge(a, q)
 	isOmitted := func(t *trueTarget) bool {
 		scrapes := t.served()
-		isScraped := len(scrapes) > 0 && scrapes[0].at < q.to && s.nodes[t.node].agent != nil
+		isScraped := len(scrapes) > 0 && scrapes[0].at < q.to && s.network.isListening(t.node)
 		_, isQueried := s.large.queried.Load(t.node)
 		return isScraped && !isQueried
 	}

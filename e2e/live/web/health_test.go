@@ -16,6 +16,7 @@ func testHealth(b *tab, s *story) {
 	b.shows(firstRow, s.incident("crash_loop").Workload.Name, "Crash loop", "0 of 1")
 	b.shows("#health", "wants 2 of 6", "failing")
 	await(b, `[...document.querySelectorAll("#health tbody tr")].find(row => row.innerText.startsWith("catalog")).innerText.includes("/s")`, true)
+	await(b, text("#verdict + #health-warnings")+`.includes("mailer")`, true) // The reason stands above the table.
 	u.click("#health thead button", "Errors")
 	b.shows(firstRow, failing, "Failing requests", "1 of 1", "/rates")
 	b.pictures("health")

@@ -52,6 +52,9 @@ func findSpike(u *user, spike incident) {
 	u.follow(".breakdown nav a", "pods")
 	u.selectSpike(spike)
 	await(u.tab, text(firstRow), spike.Pod)
+	// The alerts of that time must not push the chart out of the window.
+	await(u.tab, text("#alert-history")+`.includes("fired in this time range")`, true)
+	await(u.tab, `document.querySelector(".breakdown").offsetTop < document.querySelector("#alert-history").offsetTop`, true)
 }
 
 func findEndpoint(u *user, rollout incident) {

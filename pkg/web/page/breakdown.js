@@ -58,6 +58,16 @@ export class Breakdown {
     addEventListener('optionchange', () => this.linkChoices(), { signal: page.end.signal });
   }
 
+  /**
+   * A drag sorts the table by change, and the charts must then stay where the user has dragged.
+   * @param {HTMLElement} alerts those of the time range
+   * @returns {HTMLElement[]} the alerts, the charts and the table, in their order
+   */
+  withAlerts(alerts) {
+    const isDragged = this.page.state.options.sort?.endsWith('Change');
+    return isDragged ? [this.charts, this.table, alerts] : [alerts, this.charts, this.table];
+  }
+
   linkChoices() {
     const state = here();
     this.choices.forEach((link, i) => link.setAttribute('href', write({ ...state, options: { ...state.options, of: i ? link.dataset.of : undefined } })));

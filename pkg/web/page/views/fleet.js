@@ -25,7 +25,7 @@ export class FleetView {
     this.timeline = new Timeline(page, { some: 6 });
     this.nodes = new NodeList(page);
     this.title = h('h1', {}, 'Cluster');
-    this.element = h('div', {}, h('div', { class: 'overview' }, this.title, this.summary.element), this.problems.element, this.alerts.element, this.breakdown.charts, this.breakdown.table,
+    this.element = h('div', {}, h('div', { class: 'overview' }, this.title, this.summary.element), this.problems.element, this.breakdown.withAlerts(this.alerts.element),
       h('p', {}, h('a', { href: workloadsLink() }, 'Requests and usage by workload')), this.timeline.element, this.nodes.element);
   }
 

@@ -32,6 +32,7 @@ export class HealthView {
   /** @type {Reporter} */
   report = () => {};
   verdict = h('p', { id: 'verdict' });
+  warnings = h('div', { id: 'health-warnings' });
   notes = h('div');
   /** @type {Table<WorkloadHealth>} */
   table = new Table({
@@ -50,7 +51,15 @@ export class HealthView {
     this.namespace = namespace;
     this.path = namespace ? `health/${encodeURIComponent(namespace)}` : 'health';
     this.table.element.id = 'health';
-    this.element = h('div', {}, workloadTabs(page, namespace), this.verdict, this.table.element, this.notes);
+    this.element = h(
+      'div',
+      {},
+      workloadTabs(page, namespace),
+      this.verdict,
+      this.warnings,
+      this.table.element,
+      this.notes,
+    );
   }
 
   /** @param {Reporter} report */
@@ -112,12 +121,12 @@ export class HealthView {
       note: health.length > 0 && note.filter(Boolean).join(' '),
     });
     this.table.element.hidden = !all.total;
+    replace(this.warnings, trafficWarnings(found.trafficWarnings));
     // The warnings describe the outages.
     const unread = isFirst ? 0 : health.filter(row => row.trafficUnread && !row.trafficOutage).length;
     replace(
       this.notes,
       unread > 0 && h('p', { class: 'warm' }, `The requests of ${count(unread, 'workload')} could not be read yet.`),
-      trafficWarnings(found.trafficWarnings),
       unchecked.map(notChecked),
     );
   }

@@ -25,9 +25,7 @@ export class NamespaceView {
       {},
       h('h1', {}, namespace, h('small', {}, 'namespace; ', link)),
       this.problems.element,
-      this.alerts.element,
-      this.breakdown.charts,
-      this.breakdown.table,
+      this.breakdown.withAlerts(this.alerts.element),
       this.volumes.element,
       this.timeline.element,
     );

@@ -37,8 +37,8 @@ export class NodeView {
     this.kind = h('span', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '');
     this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
     this.fate = h('p', { class: 'fate', hidden: true });
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.agentProblems, this.problems.element, this.alerts.element,
-      this.breakdown.charts, this.breakdown.table, this.requests.element, this.volumes.element, this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element, this.drops.element);
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.agentProblems, this.problems.element,
+      this.breakdown.withAlerts(this.alerts.element), this.requests.element, this.volumes.element, this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element, this.drops.element);
   }
 
   async update(report) {

@@ -110,7 +110,7 @@ func searchHealth(ctx context.Context, c *client.Client, namespace, text string,
 
 // unreadyRemark describes the workloads that lack ready pods without having a problem.
 func unreadyRemark(count int) string {
-	return "Ready pods are lacking in " + obs.Count(count, "workload") + " without a problem."
+	return "Not a problem yet: " + obs.Count(count, "workload") + " with too few ready pods."
 }
 
 // An overview is a report of the workloads that are worst off. Its fields are those of [apiv1.HealthList].

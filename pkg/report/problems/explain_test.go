@@ -31,6 +31,10 @@ func TestExplain(t *testing.T) {
 		"a loop in a pod that was already unready": {
 			"ContainerCrashLooping", longUnready, Explanation{Text: "It keeps exiting with code 1.", Since: now - 20},
 		},
+		"a command that does not exist": {
+			"ContainerCrashLooping", f.pod("a", status{Name: "app", Last: ended("StartError", 128, 0, 20)}),
+			Explanation{Text: "It keeps failing to start (its events have the cause).", Since: now - 20},
+		},
 		"an image that never worked": {
 			"ContainerCannotStart", f.pod("a", noImage), Explanation{Text: "Its image cart:2 is not available.", Since: now - 3600},
 		},

@@ -113,6 +113,9 @@ func crashLoop(name Name, o *state.Object, c *state.ContainerStatus) Problem {
 	return p
 }
 
+// startError is the reason of a run whose command the runtime could not execute. The runtime makes up its exit code.
+const startError = "StartError"
+
 // howEnding returns a phrase such as "exiting with code 1". The termination may be nil.
 func howEnding(t *state.Termination) string {
 	switch {
@@ -120,6 +123,8 @@ func howEnding(t *state.Termination) string {
 		return "failing"
 	case t.Reason == state.OOMKilled:
 		return "being killed for lack of memory"
+	case t.Reason == startError:
+		return "failing to start (its events have the cause)"
 	default:
 		return fmt.Sprint("exiting with code ", t.ExitCode)
 	}

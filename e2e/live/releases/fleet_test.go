@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	mathrand "math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -100,6 +101,19 @@ func (f *fleet) startAggregator(flags ...string) {
 		args = append(args, "--copies=2")
 	}
 	f.start(identity.Peer{Role: identity.Aggregator, Name: "aggregator"}, host, f.aggregator.name, f.aggregator.aggregator, append(args, flags...))
+}
+
+// awaitGossip waits until agents can join the aggregator. An agent of ddd9cfb that fails to join tries again only
+// after half a minute, and results then rightly report that it had no targets.
+func (f *fleet) awaitGossip() {
+	f.t.Helper()
+	f.eventually("the aggregator's gossip port", func() error {
+		conn, err := new(net.Dialer).DialContext(f.t.Context(), "tcp", f.aggregatorHost()+":7946")
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 // startAgent starts the agent of a node. It continues with the data of the node's previous agent.

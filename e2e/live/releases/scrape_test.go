@@ -30,6 +30,7 @@ func testScraping(t *testing.T, index int, today, release, aggregator *version) 
 		"--alert-trusted-namespaces="+scrapedNamespace, // Only a trusted pod may have a loopback address.
 		"--copies=0", // A node is then missing as soon as its agent is.
 	)
+	f.awaitGossip()
 	for i, v := range []*version{release, today, third} {
 		f.serveExporter(f.nodes[i], i+1)
 		f.startAgent(f.nodes[i], v, "--scrape")

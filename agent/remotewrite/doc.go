@@ -5,7 +5,7 @@
 //
 // Stale markers are derived from the ring, too. They are the same in a backfill, in a repeated
 // request and after a restart. An agent that stops does not end the series of running pods or of the node, because
-// it may be restarting. The store therefore shows those of a removed node until its lookback period has passed.
+// it may be restarting. The store therefore shows a removed node's series until its lookback period has passed.
 //
 // Each source of labelled series has a follower, which is a Sender with its own mark. The store of
 // labelled series is its queue, and already has the stale markers. Followers pause while the summary

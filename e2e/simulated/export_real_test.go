@@ -164,7 +164,7 @@ func valuesAt(m prommodel.Matrix, unix int64) map[string]float64 {
 	return values
 }
 
-// compareWithStore compares a cluster's own results with those of a store.
+// compareWithStore compares a cluster's own results with a store's results.
 func compareWithStore(t *testing.T, store, cluster string, own map[string]prommodel.Matrix, epoch int64) {
 	t.Helper()
 	matcher := fmt.Sprintf("cluster=%q", cluster)

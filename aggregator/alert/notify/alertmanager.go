@@ -158,7 +158,7 @@ func sameAlert(a, b alert.Alert) bool {
 }
 
 // post sends v to all instances. It succeeds if one of them accepts it: that one notifies, and a
-// name may have addresses that this pod cannot reach, such as those of IPv6. Each instance first gets the silences, and
+// name may have addresses that this pod cannot reach, such as IPv6 addresses. Each instance first gets the silences, and
 // gets the alerts even if that fails.
 func (a *alertmanager) post(ctx context.Context, v *view) error {
 	header, err := readHeaders(a.headers)

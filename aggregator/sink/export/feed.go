@@ -28,7 +28,7 @@ const (
 	delaySlots = 3
 	// maxAlertsWait limits the further wait for that evaluation.
 	maxAlertsWait = 2 * time.Minute
-	// teamsTime limits the evaluation of all teams' rules for one batch, and teamTime that of one team's.
+	// teamsTime limits the evaluation of all teams' rules for one batch, and teamTime of one team's rules.
 	teamsTime, teamTime = 20 * time.Second, 5 * time.Second
 )
 

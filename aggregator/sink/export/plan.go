@@ -92,7 +92,7 @@ func (p *planner) add(queries ...query) {
 	}
 }
 
-// addStates adds the series of kube-state-metrics, and those of the rules that follow from one object.
+// addStates adds the series of kube-state-metrics, and the series of the rules that follow from one object.
 func (p *planner) addStates() {
 	names := map[state.Kind][]string{}
 	for _, f := range kubemetrics.Families() {

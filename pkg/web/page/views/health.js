@@ -122,7 +122,7 @@ export class HealthView {
     });
     this.table.element.hidden = !all.total;
     replace(this.warnings, trafficWarnings(found.trafficWarnings));
-    // The warnings describe the outages.
+    // Those warnings already describe the outages.
     const unread = isFirst ? 0 : health.filter(row => row.trafficUnread && !row.trafficOutage).length;
     replace(
       this.notes,

@@ -9,8 +9,10 @@ GO      ?= go
 # -dwarf=false: saves a tenth of the time for what the linker leaves out anyway.
 export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -tags=nomsgpack -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-# Shown by --version and in rollcall_build_info.
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+# Shown by --version and in rollcall_build_info. Without a git tag, it is the chart's version with the commit.
+NEXT    := $(shell sed -n 's/^appVersion: //p' manifests/chart/Chart.yaml)
+COMMIT  := $(shell git describe --always --dirty 2>/dev/null)
+VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || echo $(NEXT)-$(if $(COMMIT),g$(COMMIT),dev))
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # The compiler takes a tenth less time if it collects garbage less often.
 COMPILE := GOGC=400 $(GO)

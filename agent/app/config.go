@@ -95,7 +95,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.DataDir, "data-dir", "/var/lib/rollcall", "directory of the history")
 	c.MaxDisk = ring.DefaultMaxDisk
 	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the node's samples; its change log may take a quarter of this in addition; the oldest history is deleted to stay within the limits")
-	fs.Uint8Var((*uint8)(&c.BlockFormat), "block-format", uint8(chunk.Columns), "format of the stored samples; 1 rewrites them at the start, for a rollback to ddd9cfb or earlier, and makes queries slower")
+	fs.Uint8Var((*uint8)(&c.BlockFormat), "block-format", uint8(chunk.Columns), "format of the stored samples; 1 rewrites them at the start, for a rollback to release 0.4 or earlier, and makes queries slower")
 	fs.BoolVar(&c.SyncWrites, "sync-writes", false, "sync each write to disk instead of each block; a power loss then takes no more than a crash, but the disk wears faster")
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")

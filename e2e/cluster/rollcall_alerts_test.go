@@ -163,7 +163,7 @@ func (f *fleet) shop(args ...string) string {
 
 // enableAlerts runs the commands of the manual that send alerts to a webhook, and then a test message.
 func (u *usage) enableAlerts(to *webhook) {
-	manual := u.document("docs/alerts.md", "https://example.com/hook", to.url, "dist/rollcall-0.1.0.tgz", u.manifests()+"/chart")
+	manual := u.document("docs/alerts.md", "https://example.com/hook", to.url, "dist/rollcall-0.7.0.tgz", u.manifests()+"/chart")
 	manual.run("Send alerts to a webhook", 0, 1)
 	if got := to.take(); len(got) != 2 || got[0].name() != "RollcallTest" || got[0].Status != firing || got[1].Status != resolved {
 		u.Errorf("the test message is %v", got)

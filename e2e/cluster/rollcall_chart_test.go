@@ -234,7 +234,7 @@ func (i *installer) expectRefusal(when string) {
 		return nil
 	}
 	if i.apply != "" {
-		i.document("docs/argo-cd.md", "dist/rollcall-0.1.0.tgz", i.chart, "sleep 2", "").run("Argo CD", 1)
+		i.document("docs/argo-cd.md", "dist/rollcall-0.7.0.tgz", i.chart, "sleep 2", "").run("Argo CD", 1)
 		i.eventually("the API server has loaded the guard", func(context.Context) error { return refuses(upgrade + " --dry-run=server") })
 	}
 	if err := refuses(upgrade); err != nil {
@@ -246,7 +246,7 @@ func (i *installer) expectRefusal(when string) {
 // besideMetricsServer follows docs/replace-metrics-server.md there and back, with a
 // metrics-server that has registered both versions.
 func (i *installer) besideMetricsServer() {
-	d := i.document("docs/replace-metrics-server.md", "helm upgrade", i.helm+" upgrade", "dist/rollcall-0.1.0.tgz", i.chart)
+	d := i.document("docs/replace-metrics-server.md", "helm upgrade", i.helm+" upgrade", "dist/rollcall-0.7.0.tgz", i.chart)
 	d.read("docs/restore-metrics-server.md")
 	for _, version := range []string{"v1beta1", "v1"} {
 		i.kubectl(metricsServerAPI(version), "apply", "-f", "-")

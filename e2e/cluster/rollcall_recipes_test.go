@@ -46,7 +46,7 @@ func TestRecipes(t *testing.T) {
 // manual returns a page whose commands use this checkout's chart, recipes and images.
 func (u *usage) manual(name string, adapt ...string) *document {
 	return u.document(name, append(adapt,
-		"dist/rollcall-0.1.0.tgz", u.manifests()+"/chart --set image.registry=rollcall.test,image.tag="+oldTag,
+		"dist/rollcall-0.7.0.tgz", u.manifests()+"/chart --set image.registry=rollcall.test,image.tag="+oldTag,
 		"dist/", u.manifests()+"/recipes/")...)
 }
 

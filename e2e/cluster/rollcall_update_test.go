@@ -70,7 +70,7 @@ func updateFromRelease(t *testing.T, volume string) {
 	queries := slices.Concat(snapshotQueries, []string{`scrape_duration_seconds{job="coredns"}`})
 	old := u.takeSnapshot(began, queries, "rollout", "oom_kill", "node_lost", "node_deleted")
 
-	u.document("docs/update.md", "dist/rollcall-0.2.0.tgz", u.manifests()+"/chart --set image.tag="+newTag).run("", 0)
+	u.document("docs/update.md", "dist/rollcall-0.7.0.tgz", u.manifests()+"/chart --set image.tag="+newTag).run("", 0)
 	updated := time.Now()
 	u.shop("set", "image", "deployment/idle", "*=rollcall.test/workload:3")
 	old.check(u.fleet, "after the update")

@@ -28,6 +28,6 @@ labels:
 # No images are published yet. Set the registry and tag in an overlay.
 images:
 - name: rollcall-agent
-  newTag: v0.1.0
+  newTag: v0.7.0
 - name: rollcall-aggregator
-  newTag: v0.1.0
+  newTag: v0.7.0

@@ -2,9 +2,9 @@ apiVersion: v2
 name: rollcall
 description: Node and pod metrics, with history, straight from every kubelet
 type: application
-version: 0.1.0
+version: 0.7.0
 # The default tag of the images.
-appVersion: v0.1.0
+appVersion: v0.7.0
 kubeVersion: ">=1.30.0-0"
 home: https://github.com/rollcall-metrics/rollcall
 sources:

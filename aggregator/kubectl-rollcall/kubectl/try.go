@@ -31,8 +31,8 @@ const afterTry = `
 The trial has ended, and left nothing in the cluster. To keep a day of history,
 install Rollcall from a clone of its repository:
 
-  make release push VERSION=v0.1.0 IMAGE_PREFIX=registry.example.com/rollcall/
-  helm install rollcall dist/rollcall-0.1.0.tgz --namespace rollcall --create-namespace --values dist/values-beside.yaml
+  make release push VERSION=v0.7.0 IMAGE_PREFIX=registry.example.com/rollcall/
+  helm install rollcall dist/rollcall-0.7.0.tgz --namespace rollcall --create-namespace --values dist/values-beside.yaml
 
 See https://github.com/rollcall-metrics/rollcall/blob/main/docs/install.md
 `

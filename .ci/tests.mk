@@ -14,7 +14,7 @@ SOAK_TEST     := $(GOTEST) -vet=off -timeout 0 -count=1 -v
 SOAK          ?= 1h
 FUZZ_TIME     ?= 1m
 # The commit from which make test-update updates.
-LAST_RELEASE  ?= 9bb9f453
+LAST_RELEASE  ?= 4b8e3ac1
 # The commit with which make test-race-changed compares the files.
 SINCE         ?= HEAD
 # How many clusters make test-cluster runs at a time. With more than one per core, kubelets miss their deadlines.

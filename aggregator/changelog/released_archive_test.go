@@ -112,6 +112,26 @@ func TestReleasedUnscraped(t *testing.T) {
 	})
 }
 
+// The restored log has the conditions of autoscalers.
+func TestReleasedAutoscalers(t *testing.T) {
+	withClusterLog(t, released.FirstWithAnchors, func(t *testing.T, recorded released.ClusterLog) {
+		log, _ := restoreReleased(t, recorded).KindLog(state.KindAutoscaler, &recorded.Filter)
+		var conditions []state.Condition
+		for _, h := range log.Histories {
+			for _, v := range h.Versions {
+				if v.Object != nil {
+					conditions = append(conditions, v.Object.Resource.Conditions...)
+				}
+			}
+		}
+		expectEach(t, conditions, map[string]func(state.Condition) bool{
+			"a fault":     func(c state.Condition) bool { return c.Type == "ScalingActive" && c.Status == "False" },
+			"a limit":     func(c state.Condition) bool { return c.Type == "ScalingLimited" && c.Reason == "TooManyReplicas" },
+			"a beginning": func(c state.Condition) bool { return c.Since > 0 },
+		})
+	})
+}
+
 // The restored log has the history of alerts. The release kept only the last version of each record in memory, but its
 // file has earlier versions too. So the test compares the joined versions.
 func TestReleasedAlertHistory(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 const (
 	releasedChart = "../pkg/testing/released/0ae2e56/chart.tgz"
 	takeOverChart = "../pkg/testing/released/52dc209/chart.tgz"
-	lastChart     = "../pkg/testing/released/9bb9f453/chart.tgz"
+	lastChart     = "../pkg/testing/released/4b8e3ac1/chart.tgz"
 )
 
 // TestChart installs, upgrades, rolls back and uninstalls the chart in each way that users

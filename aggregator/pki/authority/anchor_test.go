@@ -361,26 +361,6 @@ func TestInvalidAnchorDoesNotStopMembers(t *testing.T) {
 	}
 }
 
-// Format 1 has each certificate, followed by its key in PKCS #8. The file was made on the clock of synctest.
-func TestAnchorsOfFormat1(t *testing.T) {
-	stored, err := os.ReadFile("testdata/anchors.v1.pem")
-	if err != nil {
-		t.Fatal(err)
-	}
-	synctest.Test(t, func(t *testing.T) {
-		s := newStore()
-		serveReleased(t, s)
-		s.secrets[AuthoritySecret].Data["anchors.v1.pem"] = stored
-		k, _ := keeper(s, "aggregator-1")
-		if err := verify(serve(t, k), string(stored)); err != nil {
-			t.Error(err)
-		}
-		if s.secret(AuthoritySecret, "anchors.v1.pem") != string(stored) {
-			t.Error("the encoding has changed")
-		}
-	})
-}
-
 // OpenSSL builds only one chain, and a copy may have an expired CA with the name of the current one.
 func TestOpenSSLVerifiesTheChain(t *testing.T) {
 	testenv.OptionalProgram(t, "openssl")

@@ -53,17 +53,20 @@ func TestOneProcessHoldsClaim(t *testing.T) {
 	})
 }
 
-func TestClaimOfOtherContent(t *testing.T) {
-	with := func(content []byte) *claim {
-		store := new(sharedstate.Memory)
-		_, version, _ := store.Load(t.Context())
-		if err := store.Save(t.Context(), content, version); err != nil {
-			t.Fatal(err)
-		}
-		return newClaim(store, "a")
+// claimOf returns a new process's claim on a store with that content.
+func claimOf(t *testing.T, content []byte) *claim {
+	t.Helper()
+	store := new(sharedstate.Memory)
+	_, version, _ := store.Load(t.Context())
+	if err := store.Save(t.Context(), content, version); err != nil {
+		t.Fatal(err)
 	}
-	mustTake(t, with([]byte("damaged")), true)
-	later := with(sharedstate.Compress([]byte(`{"format": 2, "mark": []}`)))
+	return newClaim(store, "a")
+}
+
+func TestClaimOfOtherContent(t *testing.T) {
+	mustTake(t, claimOf(t, []byte("damaged")), true)
+	later := claimOf(t, sharedstate.Compress([]byte(`{"format": 2, "mark": []}`)))
 	if err := later.take(t.Context()); err == nil || later.isHeld() {
 		t.Errorf("a later format was overwritten (%v)", err)
 	}

@@ -33,9 +33,13 @@ const FirstWithScraping Version = "ddd9cfb"
 // kinds Unscraped and Alert in the cluster log.
 const FirstWithPacks Version = "9bb9f453"
 
+// FirstWithAnchors is the first release that has trust anchors, the position of the export, the early samples of
+// remote write, and the conditions of autoscalers in the cluster log.
+const FirstWithAnchors Version = "4b8e3ac1"
+
 // All returns the releases, oldest first.
 func All() []Version {
-	return []Version{First, "0ae2e56", FirstWithCopies, FirstWithScraping, FirstWithPacks}
+	return []Version{First, "0ae2e56", FirstWithCopies, FirstWithScraping, FirstWithPacks, FirstWithAnchors}
 }
 
 // Each runs a subtest for each release. With -record, it runs the test once.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	apps "k8s.io/api/apps/v1"
+	autoscaling "k8s.io/api/autoscaling/v2"
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -152,6 +153,7 @@ func (r *recording) playStory() {
 	r.listenTo(r.nodes["node-2"])
 	r.monitor("bank", "locked", lockedMonitor)
 	r.deploy("node-1", "bank", "refused")
+	r.troubleAutoscaler()
 
 	muted := &apps.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "muted", UID: "muted"}}
 	muted.Annotations = r.annotate(state.KindDeployment, "muted",
@@ -231,6 +233,18 @@ func (r *recording) troubleNode4() {
 	r.addNode(n.name).start()
 	r.advance(1300)
 	r.destroy(n.name)
+}
+
+// troubleAutoscaler adds an autoscaler that has a fault and is at its limit.
+func (r *recording) troubleAutoscaler() {
+	a := &autoscaling.HorizontalPodAutoscaler{ObjectMeta: r.oldInShop("web")}
+	a.Spec.ScaleTargetRef = autoscaling.CrossVersionObjectReference{Kind: "Deployment", Name: "web"}
+	a.Spec.MaxReplicas = 3
+	a.Status.Conditions = []autoscaling.HorizontalPodAutoscalerCondition{
+		{Type: autoscaling.ScalingActive, Status: core.ConditionFalse, Reason: "FailedGetResourceMetric", LastTransitionTime: metav1.Now()},
+		{Type: autoscaling.ScalingLimited, Status: core.ConditionTrue, Reason: "TooManyReplicas", LastTransitionTime: metav1.Now()},
+	}
+	r.create(a)
 }
 
 // crash restarts the container of a pod, with a warning.

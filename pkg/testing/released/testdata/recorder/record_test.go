@@ -24,7 +24,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -280,6 +280,7 @@ func (r *recording) read(disk vfs.FS, name string) []byte {
 // recordedKinds are the kinds that the aggregator watches or writes.
 var recordedKinds = []state.Kind{
 	state.KindNode, state.KindPod, state.KindEvent, state.KindDeployment, state.KindReplicaSet, state.KindUnscraped, state.KindAlert,
+	state.KindAutoscaler,
 }
 
 // filter ends before the last segment of the cluster log.
@@ -327,7 +328,7 @@ func (r *recording) recordClusterLog() {
 
 // recordConfigMaps lets ten more minutes pass.
 func (r *recording) recordConfigMaps() {
-	stored := func(key string, store *shared.Memory) map[string][]byte {
+	stored := func(key string, store *sharedstate.Memory) map[string][]byte {
 		content, _, err := store.Load(r.t.Context())
 		r.must(err)
 		return map[string][]byte{key: content}

@@ -52,9 +52,9 @@ func images() (all build.Choice) {
 	anySelected := func(tests ...string) bool { return slices.ContainsFunc(tests, selected) }
 	measures := selected("TestWholeStack") && os.Getenv(stackVariable) != ""
 	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestRecipes", "TestWithoutAgents")
-	all.Clients = measures || anySelected("TestAlerts", "TestChart", "TestHelm", "TestRecipes", "TestSmallRecipe", "TestThroughAPIServer", "TestWithoutAgents")
+	all.Clients = measures || anySelected("TestAlerts", "TestChart", "TestHelm", "TestRecipes", "TestSmallRecipes", "TestThroughAPIServer", "TestWithoutAgents")
 	upgrades := anySelected("TestHelm", "TestIncident", "TestLongRetention", "TestRecipes", "TestRollcall")
-	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSmallRecipe", "TestSmoke", "TestThroughAPIServer") {
+	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSmallRecipes", "TestSmoke", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if upgrades {

@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/e2e/harness/dashboard"
 )
 
 // TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
@@ -151,17 +153,49 @@ func (e *env) awaitMessage(hook *webhook, alert string) {
 	})
 }
 
-// TestSmallRecipe checks that the history of a single node survives a reboot, which ends all pods at once.
-func TestSmallRecipe(t *testing.T) {
-	c := startCluster(t, cluster.Config{Nodes: 1, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
-	u := newUsage(t, c)
-	node := c.Nodes[0]
+// TestSmallRecipes installs the recipes for which one node is enough. Each subtest also runs alone.
+func TestSmallRecipes(t *testing.T) {
+	c := startCluster(t, cluster.Config{Nodes: 1, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop", board)
+	if t.Run("dashboard", func(t *testing.T) { newUsage(t, c).dashboardRecipe() }) {
+		t.Run("small", func(t *testing.T) { newUsage(t, c).smallRecipe() })
+	}
+}
+
+// dashboardRecipe follows docs/dashboard.md, checks kubectl top and the Dashboard's graphs, and uninstalls Rollcall.
+func (u *usage) dashboardRecipe() {
+	u.kubectl([]byte(boardAccounts), "apply", "-f", "-")
+	u.manual("docs/dashboard.md").run("2. Install", 0)
+	u.servesTop(serviceOfRollcall)
+	node := u.c.Nodes[0]
+	pod := u.agent(node).Name
+	u.prints("kubectl top pods --namespace rollcall", pod)
+	for service, account := range boardServices {
+		client := u.boardClient(account, service)
+		u.Cleanup(client.Close)
+		for _, metric := range []dashboard.Metric{dashboard.CPU, dashboard.Memory} {
+			u.eventually(fmt.Sprint("the graphs of ", metric, " from ", service), func(ctx context.Context) error {
+				ofNode, _, nodeErr := client.Node(ctx, node.Name, metric)
+				ofPods, podsErr := client.Pods(ctx, rollcall, []string{pod}, metric)
+				if len(ofNode) == 0 || len(ofPods[pod]) == 0 {
+					return errors.Join(fmt.Errorf("the node has %v, and the pods %v", ofNode, ofPods), nodeErr, podsErr)
+				}
+				return nil
+			})
+		}
+	}
+	u.must("helm uninstall rollcall --namespace rollcall --wait --timeout 5m")
+	u.removed()
+}
+
+// smallRecipe checks that the history of a single node survives a reboot, which ends all pods at once.
+func (u *usage) smallRecipe() {
+	node := u.c.Nodes[0]
 	u.kubectl([]byte(u.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
 	u.installRecipe("small")
 	u.service = u.address()
 	began := time.Now()
 	u.rollOut()
-	hook := startWebhook(t, "direct", "19001")
+	hook := startWebhook(u.T, "direct", "19001")
 	u.addReceiver(hook)
 	before := u.takeSnapshot(began, snapshotQueries, "rollout")
 
@@ -177,7 +211,7 @@ func TestSmallRecipe(t *testing.T) {
 	u.kept(points, u.served(node, began, 1))
 	for _, n := range hook.all() {
 		if n.name() != "RollcallTest" && n.name() != machineAlert {
-			t.Errorf("a message about %v", n.Labels)
+			u.Errorf("a message about %v", n.Labels)
 		}
 	}
 }

@@ -25,7 +25,10 @@ func checkManual(r *running, plugin string) {
 	}
 	home := t.TempDir()
 	r.awaitCopies(8)
-	addresses := strings.NewReplacer("http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.")
+	addresses := strings.NewReplacer(
+		"http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.",
+		"http://127.0.0.1:9811", "http://"+r.aggregators[0].cfg.DebugListen, "http://127.0.0.1:9911", r.nodes[0].status().Local,
+	)
 	// These functions run curl without a proxy, and the plugin without kubectl and a cluster.
 	prelude := fmt.Sprintf(`set -eo pipefail
 curl() { command curl --noproxy '*' --silent --show-error --max-time 30 $FAIL "$@"; }
@@ -33,7 +36,7 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 `, r.cfg.zone, plugin, r.url())
 
 	// The pages that inject faults come last.
-	for _, page := range []string{"README.md", "docs/api.md", "docs/kubectl.md", "docs/tutorial.md"} {
+	for _, page := range []string{"README.md", "docs/api.md", "docs/debug.md", "docs/kubectl.md", "docs/tutorial.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "..", page))
 		if err != nil {
 			t.Fatal(err)
@@ -49,6 +52,9 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 		for _, e := range examples {
 			if page != "docs/tutorial.md" {
 				e.output = "" // It is not from the demo.
+			}
+			if page == "docs/debug.md" {
+				e.command += " | { ! grep -w null; }" // jq prints null for a field that does not exist.
 			}
 			if strings.Contains(e.command, "/heal") {
 				r.awaitSlots(r.nodes[0], 1) // A shorter outage may not count as a gap.

@@ -3,7 +3,7 @@
 #
 # The namespace "kubernetes-dashboard" must exist. These objects are in two namespaces, so
 # the kustomization that lists this component cannot set `namespace:`. For other namespaces,
-# see docs/dashboard.md.
+# see docs/kustomize.md.
 #
 # Two forwarders run in the Dashboard's namespace, and any pod can query them.
 apiVersion: kustomize.config.k8s.io/v1alpha1

@@ -34,7 +34,7 @@ spec:
 ---
 # Allows all sources to reach forwarders, even in a namespace that denies ingress by
 # default. The client is the API server, and no rule matches its address in every cluster.
-# docs/dashboard.md describes what this exposes and how to restrict it.
+# docs/security.md describes what this exposes and how to restrict it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -72,7 +72,11 @@ func (k fakeKubelet) Fetch(ctx context.Context, form kubelet.Form) (kubelet.Resp
 	var s model.Sample
 	s.Set(model.Measured, uint64(time.Now().Unix()))
 	s.Set(model.WorkingSet, 1<<30)
-	return kubelet.Response{Form: form, Scrape: model.Scrape{Groups: []model.PodSamples{{Samples: []model.Sample{s}}}}}, nil
+	resp := kubelet.Response{Form: form, Scrape: model.Scrape{Groups: []model.PodSamples{{Samples: []model.Sample{s}}}}}
+	if k.node == "flawed" {
+		resp.Skipped = []string{"pod shop/cart: pod skipped"}
+	}
+	return resp, nil
 }
 
 func start(t *testing.T, cfg Config, created int64, without ...string) (*Reader, *cluster) {
@@ -107,6 +111,15 @@ func TestNodeGainsAgent(t *testing.T) {
 		time.Sleep(time.Second)
 		if !slices.Equal(r.Nodes(), []string{"a", "linux", "z"}) || len(r.Unsupported()) > 0 || r.Handler("a") != nil || c.closed.Load() != 1 || len(r.Unkept("a")) != 1 {
 			t.Errorf("nodes %v, unsupported %v, %d closed, unkept %v", r.Nodes(), r.Unsupported(), c.closed.Load(), r.Unkept("a"))
+		}
+	})
+}
+
+func TestSkippedPartsAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := start(t, Config{}, 0, "flawed", "well")
+		if nodes := r.Status().Nodes; len(nodes[0].Skipped) != 1 || len(nodes[1].Skipped) != 0 {
+			t.Errorf("got %+v, want a note for the first node only", nodes)
 		}
 	})
 }

@@ -37,6 +37,8 @@ type NodeStatus struct {
 	Error     string `json:"error,omitempty"`
 	// Skew is set while the node's measurements are dated too far from their slots.
 	Skew string `json:"skew,omitempty"`
+	// Skipped describes the invalid parts of the last response, such as a pod with an invalid value.
+	Skipped []string `json:"skipped,omitempty"`
 }
 
 // Status returns the state of all kubelets.
@@ -47,7 +49,8 @@ func (r *Reader) Status() Status {
 	var skewed []string
 	for _, name := range s.names {
 		n := s.nodes[name]
-		one := NodeStatus{Node: name, LightOnly: errors.Is(n.sampler.Status().Err, sampler.ErrLightOnly)}
+		last := n.sampler.Status()
+		one := NodeStatus{Node: name, LightOnly: errors.Is(last.Err, sampler.ErrLightOnly), Skipped: last.Response.Skipped}
 		newest, why := n.kubeletFailure(time.Now().Unix())
 		if newest != 0 {
 			one.Since, one.Newest = time.Unix(n.history.since(), 0).UTC(), time.Unix(newest, 0).UTC()

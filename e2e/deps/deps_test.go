@@ -167,6 +167,17 @@ func TestBinariesExist(t *testing.T) {
 	}
 }
 
+// Users require that the Summary API is decoded into the kubelet's own types.
+func TestProgramsUseTheKubeletsTypes(t *testing.T) {
+	const summaryTypes = "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
+	g := load(t, false)
+	for _, program := range []string{"agent", "aggregator"} {
+		if g.chain([]string{module + program}, summaryTypes) == nil {
+			t.Errorf("%s does not import %s", program, summaryTypes)
+		}
+	}
+}
+
 func TestModelNeedsOnlyPrometheusLabels(t *testing.T) {
 	const matchers = "github.com/prometheus/prometheus/model/labels"
 	imports, ok := load(t, false)[module+"pkg/model"]

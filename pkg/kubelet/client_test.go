@@ -71,7 +71,7 @@ func TestFetch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		compare(t, flatten(t, answer.Scrape), want, false)
+		compare(t, flatten(t, answer.Scrape), want)
 	}
 	n := 0
 	connections.Range(func(any, any) bool { n++; return true })
@@ -193,7 +193,7 @@ func hang(r *http.Request) {
 // The largest nodes are read without any flag.
 func TestFetchOfLargeNode(t *testing.T) {
 	const pods, containers = 1500, 6500
-	body := fullNode(t, pods, containers, true)
+	body := resized(t, recordedFull(t)[0], pods, containers)
 	if len(body) < 9_600_000 {
 		t.Fatalf("the answer has only %d bytes", len(body))
 	}

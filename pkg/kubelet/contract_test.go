@@ -30,7 +30,7 @@ func decodedAs(t *testing.T, summary *statsapi.Summary) verdict {
 		t.Fatal(err)
 	}
 	got := flatten(t, scrape)
-	compare(t, got, want, false)
+	compare(t, got, want)
 	return got
 }
 
@@ -72,11 +72,13 @@ func TestOrderOfPods(t *testing.T) {
 }
 
 // TestAnyFieldMissing: whatever single field is missing, null or of another
-// type, and whatever is added that nobody knows, costs at most the entity
-// that it belongs to, and never the answer.
+// type, and whatever is added that nobody knows, costs at most the pod
+// that it belongs to. It never costs the node, another pod or the response.
 func TestAnyFieldMissing(t *testing.T) {
 	var document map[string]any
-	if err := json.Unmarshal([]byte(wholeDocument), &document); err != nil {
+	numbers := json.NewDecoder(strings.NewReader(wholeDocument))
+	numbers.UseNumber() // a float64 would round the largest counters out of range
+	if err := numbers.Decode(&document); err != nil {
 		t.Fatal(err)
 	}
 	// One pod that is altered, and one that must not suffer.
@@ -100,6 +102,12 @@ func TestAnyFieldMissing(t *testing.T) {
 		unhurt := slices.ContainsFunc(scrape.Groups, func(g model.PodSamples) bool { return g.Pod.Name == "other" && g.Samples[0].Has(model.CPU) })
 		if !unhurt && !strings.HasPrefix(path, ".pods ") || scrape.Entities() < entities {
 			t.Errorf("%s: %d entities are left", path, scrape.Entities())
+		}
+		if scrape.Groups[0].Pod != (model.PodRef{}) {
+			t.Errorf("%s: the node is lost", path)
+		}
+		if strings.HasPrefix(path, ".node.") && scrape.Entities() != 5 {
+			t.Errorf("%s: the node's field has cost a pod or a container", path)
 		}
 	}
 	var walk func(path string, value any)

@@ -2,9 +2,14 @@ package kubelet
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
+	"maps"
+	"slices"
+	"strings"
+
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -13,16 +18,16 @@ import (
 // one value per 23 bytes, or 730,000 in DefaultMaxBody.
 const maxValues = 1 << 20
 
-// Decode converts a Summary API response of either form into samples.
+// Decode converts a Summary API response of either form into samples. It decodes the node and each
+// pod separately, into the types of k8s.io/kubelet.
 //
-// It is lenient. Unknown fields are ignored. Missing and invalid fields are absent from the result,
-// and so are pods and containers with invalid names. skipped describes the invalid parts in at most
-// 20 lines of text. Decode fails only if body is not a single JSON object that contains a "node"
-// object. The error is then an [*Error] of kind [Malformed].
+// Unknown fields are ignored. Missing fields and values out of range are absent from the result, and
+// so are pods and containers with invalid names. A pod is also absent if it is too large, or if the
+// kubelet's types reject one of its values. The node loses only the field with such a value. skipped
+// describes the invalid parts in at most 20 lines of text.
 //
-// Where JSON is ambiguous, Decode follows encoding/json: names match in any case, the later of two
-// members with the same name wins, and two objects with the same name are merged. The exception is
-// two lists with the same name: Decode uses the later one, whereas encoding/json mixes them.
+// Decode fails only if body is not a single JSON object that contains a "node" object, or has too many
+// values. The error is then an [*Error] of kind [Malformed].
 //
 // The scrape is ordered as [model.Scrape] requires and shares no memory with body.
 func Decode(body []byte) (scrape model.Scrape, skipped []string, err error) {
@@ -35,8 +40,8 @@ func Decode(body []byte) (scrape model.Scrape, skipped []string, err error) {
 
 // decodeResponse sets Scrape, Ended and Skipped from the body.
 func decodeResponse(resp *Response) *Error {
-	d := &decoder{scan: scanner{data: resp.Body}}
-	if err := d.document(); err != nil {
+	var d decoder
+	if err := d.readDocument(resp.Body); err != nil {
 		return &Error{Kind: Malformed, Status: resp.Status, Err: err}
 	}
 	resp.Scrape, resp.Ended = d.finish()
@@ -46,247 +51,127 @@ func decodeResponse(resp *Response) *Error {
 
 // A decoder reads one document. It reads one pod at a time and keeps only its samples.
 type decoder struct {
-	scan  scanner
 	notes notes
-	names names
 
-	hasNode    bool
-	nodeSample model.Sample
-	podsAt     int // offset of the pods if they precede the node, or 0
-	pods       []podEntry
-	morePods   int // beyond maxPods
-
-	// The entities being read. A network interface is read like an entity.
-	node, pod, container, nic, volume entity
-	containers                        []model.Sample // the pod's containers that have a valid name
-	moreContainers                    int            // beyond maxContainers
-	volumes                           []model.PodSamples
-	moreVolumes                       int    // beyond maxVolumes
-	flaws                             []flaw // in the node or pod
-	mute                              bool   // flaws are not recorded
-
-	nodeInterfaces [][]byte // names of the node's interfaces, in data
-
-	lastText []byte // the source of lastTime; most timestamps equal the previous one
-	lastTime instant
+	node           model.Sample
+	nodeInterfaces []string // see [distinctiveInterfaces]
+	pods           []podEntry
+	morePods       int // beyond maxPods
+	volumes        []model.PodSamples
+	moreVolumes    int // beyond maxVolumes
 }
 
-// document reads the whole body.
-func (d *decoder) document() error {
-	body := d.scan.data
+// readDocument reads the whole body.
+func (d *decoder) readDocument(body []byte) error {
 	if n := bytes.Count(body, []byte{','}); n > maxValues {
 		return fmt.Errorf("%d values, at most %d are read", n, maxValues)
 	}
-	if d.scan.peek() != '{' {
-		return fmt.Errorf("not a JSON object: starts with %.40q", bytes.TrimSpace(body))
+	if text := bytes.TrimSpace(body); !bytes.HasPrefix(text, []byte{'{'}) {
+		return fmt.Errorf("not a JSON object: starts with %.40q", text)
 	}
-	d.object(documentFields, nil)
-	if d.podsAt > 0 && d.hasNode {
-		end := d.scan.pos
-		d.scan.pos = d.podsAt
-		d.readPods()
-		d.scan.pos = end
+	// A pod's network depends on the node's, so the node is read first, wherever it is.
+	if err := d.readNode(newStream(body)); err != nil {
+		return err
 	}
-	if d.scan.err != nil {
-		return fmt.Errorf("decode: %w", d.scan.err)
+	return d.readPods(newStream(body))
+}
+
+// readNode reads the document up to the end of its node.
+func (d *decoder) readNode(s *stream) error {
+	var node *stats.NodeStats
+	for name := range s.members {
+		if strings.EqualFold(name, "node") && s.nextIs("{") {
+			node = d.decodeNode(s)
+			break
+		}
+		s.skip()
 	}
-	d.scan.peek()
-	if d.scan.pos < len(body) {
-		return fmt.Errorf("content after the JSON document, at byte %d of %d", d.scan.pos, len(body))
+	if s.err != nil {
+		return fmt.Errorf("decode: %w", s.err)
 	}
-	if !d.hasNode {
+	if node == nil {
 		return errors.New(`no "node" object: this is not the Summary API`)
+	}
+	d.node = d.nodeSample(node)
+	d.nodeInterfaces = distinctiveInterfaces(node.Network)
+	return nil
+}
+
+// decodeNode decodes the next value, which is the node, without its invalid fields.
+func (d *decoder) decodeNode(s *stream) *stats.NodeStats {
+	var node stats.NodeStats
+	for name := range s.members {
+		var value json.RawMessage
+		if err := s.decode(&value); err != nil {
+			d.notes.add(place{}, "%s skipped: %v", sanitize(name), err)
+			continue
+		}
+		err := mergeIntoNode(&node, name, value)
+		if err == nil {
+			continue
+		}
+		var fields map[string]json.RawMessage
+		if json.Unmarshal(value, &fields) != nil || len(fields) == 0 {
+			d.notes.add(place{}, "%s skipped: %s", sanitize(name), describeInvalid(err))
+			continue
+		}
+		for _, field := range slices.Sorted(maps.Keys(fields)) {
+			if err := mergeIntoNode(&node, name, map[string]json.RawMessage{field: fields[field]}); err != nil {
+				d.notes.add(place{}, "%s skipped: %s", sanitize(name+"."+field), describeInvalid(err))
+			}
+		}
+	}
+	return &node
+}
+
+// mergeIntoNode decodes one member into node. If the member is invalid, node does not change.
+func mergeIntoNode(node *stats.NodeStats, name string, value any) error {
+	member, err := json.Marshal(map[string]any{name: value})
+	if err != nil {
+		return err
+	}
+	// A failed Unmarshal leaves 0 in the place of an invalid number, so the first attempt uses a spare node.
+	if err := json.Unmarshal(member, new(stats.NodeStats)); err != nil {
+		return err
+	}
+	node.SystemContainers = nil // unused, and repeated members would accumulate in them
+	return json.Unmarshal(member, node)
+}
+
+// readPods reads the whole document, and keeps the samples of its pods.
+func (d *decoder) readPods(s *stream) error {
+	for name := range s.members {
+		switch {
+		case !strings.EqualFold(name, "pods") || s.nextIs("null"):
+			s.skip()
+		case s.nextIs("["):
+			d.readPodList(s)
+		default:
+			d.notes.add(place{whole: true}, "pods is not a list")
+			s.skip()
+		}
+	}
+	if s.err != nil {
+		return fmt.Errorf("decode: %w", s.err)
+	}
+	if rest := s.rest(); len(rest) > 0 {
+		return fmt.Errorf("content after the JSON document, at byte %d of %d", len(s.data)-len(rest), len(s.data))
 	}
 	return nil
 }
 
-// object reads an object into e.
-func (d *decoder) object(of *field, e *entity) {
-	guess := 0
-	for more := d.scan.begin('{'); more; more = d.scan.next('}') {
-		var f *field
-		if guess < len(of.fields) && d.scan.accept(of.fields[guess].quoted) {
-			f = of.fields[guess] // the usual case
-			guess++
-		} else {
-			f, guess = of.find(d.scan.text(), guess)
-			d.scan.expect(":")
-		}
-		if f == nil || f.kind == unused {
-			d.scan.skip()
+// readPodList reads the next value, which is the list of pods.
+func (d *decoder) readPodList(s *stream) {
+	var pod stats.PodStats
+	for range s.elements {
+		pod = stats.PodStats{}
+		err := s.decode(&pod)
+		where := placeOfPod(pod.PodRef.Namespace, pod.PodRef.Name)
+		if err != nil {
+			d.notes.add(where, "pod skipped: %s", describeInvalid(err))
 			continue
 		}
-		d.value(f, e)
-	}
-}
-
-// value reads the value of a field.
-func (d *decoder) value(f *field, e *entity) {
-	switch c := d.scan.peek(); {
-	case c == 'n':
-		d.scan.skip()
-		if !f.fixed {
-			d.unset(f, e)
-		}
-	case f.kind == numberField:
-		d.number(f, e)
-	case f.kind == timeField:
-		d.time(f, e)
-	case f.kind == textField && c == '"':
-		e.texts[f.slot] = d.scan.text()
-	case f.kind == objectField && c == '{':
-		d.object(f, e)
-	case f.kind == nodeObject && c == '{':
-		d.readNode()
-	case f.kind == podList && c == '[' && !d.hasNode:
-		d.podsAt = d.scan.pos // a pod's network depends on the node's, so read the pods later
-		d.scan.skip()
-	case f.kind == podList && c == '[':
-		d.podsAt = 0
-		d.readPods()
-	case f.kind == containerList && c == '[':
-		d.readContainers()
-	case f.kind == interfaceList && c == '[':
-		d.readInterfaces(e)
-	case f.kind == volumeList && c == '[':
-		d.readVolumes()
-	default:
-		d.wrongType(f.path)
-		d.scan.skip()
-		if e == nil {
-			d.flushFlaws(place{whole: true})
-		}
-	}
-}
-
-// unset removes any earlier value of a field.
-func (d *decoder) unset(f *field, e *entity) {
-	switch f.kind {
-	case numberField:
-		e.unset(model.Metric(f.slot))
-	case timeField:
-		e.times[f.slot] = instant{}
-	case textField: // null leaves a name unchanged
-	case objectField:
-		for _, member := range f.fields {
-			d.unset(member, e)
-		}
-	case podList:
-		d.podsAt, d.pods, d.morePods = 0, d.pods[:0], 0
-		d.volumes, d.moreVolumes = d.volumes[:0], 0
-	case containerList:
-		d.containers, d.moreContainers = d.containers[:0], 0
-	case interfaceList:
-		e.network = network{}
-	}
-}
-
-// number reads a metric.
-func (d *decoder) number(f *field, e *entity) {
-	metric := model.Metric(f.slot)
-	e.unset(metric)
-	v, ok := uint64(0), false
-	if c := d.scan.peek(); isDigit(c) || c == '-' {
-		v, ok = d.scan.number()
-	} else {
-		d.scan.skip()
-	}
-	switch {
-	case !ok:
-		e.invalid |= 1 << metric
-		d.flaw("%s is not an unsigned integer", f.path)
-	case v > f.limit:
-		e.invalid |= 1 << metric
-		d.flaw("%s is out of range: %d", f.path, v)
-	default:
-		e.sample.Set(metric, v)
-	}
-}
-
-// time reads a time.
-func (d *decoder) time(f *field, e *entity) {
-	var t instant
-	ok := d.scan.peek() == '"'
-	if ok {
-		t, ok = d.parseTime(d.scan.text())
-	} else {
-		d.scan.skip()
-	}
-	e.times[f.slot] = t
-	if !ok {
-		d.flaw("%s is not a valid time", f.path)
-	}
-}
-
-// parseTime accepts the format of metav1.Time (RFC 3339), from 1970 on. The kubelet writes an
-// unknown time as null or as the year 1, or as the first second of 1970 if the runtime reported
-// none.
-func (d *decoder) parseTime(text []byte) (t instant, ok bool) {
-	if d.lastTime.known && bytes.Equal(text, d.lastText) {
-		return d.lastTime, true
-	}
-	parsed, err := time.Parse(time.RFC3339, string(text))
-	switch {
-	case err != nil:
-		return instant{}, false
-	case parsed.IsZero(), parsed.Unix() == 0:
-		return instant{}, true
-	case parsed.Unix() < 0:
-		return instant{}, false
-	}
-	d.lastText, d.lastTime = text, instant{seconds: parsed.Unix(), known: true}
-	return d.lastTime, true
-}
-
-// element reads one list entry as a new entity. ok is false if the entry is not an object. As in
-// encoding/json, null is an empty object.
-func (d *decoder) element(of *field, list string, e *entity) (ok bool) {
-	*e = entity{}
-	switch d.scan.peek() {
-	case '{':
-		d.object(of, e)
-	case 'n':
-		d.scan.skip()
-	default:
-		d.wrongType(list + "[]")
-		d.scan.skip()
-		return false
-	}
-	return d.scan.err == nil
-}
-
-func (d *decoder) readNode() {
-	// d.node is not reset, because a second node object merges into the first.
-	d.object(nodeFields, &d.node)
-	d.hasNode = true
-	d.nodeSample = d.sample(&d.node)
-	d.flushFlaws(place{})
-}
-
-func (d *decoder) readPods() {
-	d.pods, d.morePods = d.pods[:0], 0
-	d.volumes, d.moreVolumes = d.volumes[:0], 0
-	for more := d.scan.begin('['); more; more = d.scan.next(']') {
-		d.containers, d.moreContainers = d.containers[:0], 0
-		where := place{whole: true}
-		if d.element(podFields, "pods", &d.pod) {
-			d.addPod()
-			where.namespace, where.pod = d.pod.texts[namespaceText], d.pod.texts[nameText]
-			where.whole = len(where.namespace) == 0 && len(where.pod) == 0
-		}
-		d.flushFlaws(where)
-		if len(d.pods) == 2*maxPods {
-			d.dedupePods()
-		}
-	}
-}
-
-func (d *decoder) readContainers() {
-	d.containers, d.moreContainers = d.containers[:0], 0
-	for more := d.scan.begin('['); more; more = d.scan.next(']') {
-		before := len(d.flaws)
-		if d.element(containerFields, "containers", &d.container) {
-			d.addContainer(d.flaws[before:])
-		}
+		d.addVolumes(where, pod.VolumeStats)
+		d.addPod(where, &pod)
 	}
 }

@@ -25,7 +25,7 @@ func TestDecodeRecorded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			compare(t, flatten(t, scrape), want, false)
+			compare(t, flatten(t, scrape), want)
 			// 1 node, 55 pods, 77 containers, and all that was recorded of them.
 			if len(scrape.Groups) != 56 || scrape.Entities() != 133 {
 				t.Errorf("%d groups, %d entities", len(scrape.Groups), scrape.Entities())

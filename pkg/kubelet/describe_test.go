@@ -31,7 +31,7 @@ func checkKind(t *testing.T, kind documentKind) {
 		t.Errorf("with its lists reversed, got\n %s\nwant\n %s\nerror %v", indent(got), indent(kind.want), err)
 	}
 	if judged, err := judge([]byte(kind.document)); err == nil { // Kubernetes' types can read it
-		compare(t, flatten(t, scrape), judged, true)
+		compare(t, flatten(t, scrape), judged)
 	}
 }
 
@@ -151,9 +151,8 @@ func valuesOf(s *model.Sample) map[model.Metric]uint64 {
 	return values
 }
 
-// compare reports every difference. With lenientPSI a total that the document
-// lacks may be absent: Kubernetes' types can only say 0.
-func compare(t *testing.T, got, want verdict, lenientPSI bool) {
+// compare reports every difference.
+func compare(t *testing.T, got, want verdict) {
 	t.Helper()
 	keys := slices.Collect(maps.Keys(got))
 	keys = slices.AppendSeq(keys, maps.Keys(want))
@@ -161,15 +160,6 @@ func compare(t *testing.T, got, want verdict, lenientPSI bool) {
 	for _, key := range slices.Compact(keys) {
 		g, inGot := got[key]
 		w, inWant := want[key]
-		if lenientPSI {
-			for m, x := range w.values {
-				if _, ok := g.values[m]; !ok && x == 0 && m >= model.PSICPUSome && m <= model.PSIIOFull {
-					delete(w.values, m)
-				}
-			}
-			_, timed := w.values[model.Measured]
-			inWant = len(w.values) > 1 || len(w.values) == 1 && !timed
-		}
 		if inGot != inWant {
 			t.Errorf("%s: decoded %v, judge says %v", key, inGot, inWant)
 			continue

@@ -1,9 +1,9 @@
 // Package kubelet reads the Summary API of a kubelet into model samples.
 //
 // A [Client] sends GET /stats/summary over TLS, in one of two forms: [Light] (CPU, memory and swap
-// only) or [Full]. It limits the duration and size of the response, and decodes it into a
-// [model.Scrape]. Decoding is lenient: a missing or invalid field is absent from the result and
-// does not affect other fields. [Decode] decodes a body without a request.
+// only) or [Full]. It limits the duration and size of the response, decodes it into the types
+// of k8s.io/kubelet, and converts those into a [model.Scrape]. An invalid value may cost its pod, but
+// never the node or another pod. [Decode] decodes a body without a request.
 //
 // [New] connects to the kubelet of the same node, [NewRemote] to that of another node, and
 // [NewProxied] goes through the API server.

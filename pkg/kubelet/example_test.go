@@ -7,13 +7,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// One bad number costs itself, not the answer.
+// An invalid number costs its pod, but not the response.
 func ExampleDecode() {
 	scrape, skipped, err := kubelet.Decode([]byte(`{
 		"node": {"cpu": {"usageNanoCores": 250000000}},
 		"pods": [{
 			"podRef": {"namespace": "shop", "name": "cart", "uid": "1"},
-			"containers": [{"name": "app", "cpu": {"usageNanoCores": 7}, "memory": {"workingSetBytes": -1}}]
+			"containers": [{"name": "app", "cpu": {"usageNanoCores": 7}, "memory": {"workingSetBytes": 4096}}]
+		}, {
+			"podRef": {"namespace": "shop", "name": "web", "uid": "2"},
+			"containers": [{"name": "app", "cpu": {"usageNanoCores": 8}, "memory": {"workingSetBytes": -1}}]
 		}]
 	}`))
 	if err != nil {
@@ -29,6 +32,6 @@ func ExampleDecode() {
 	fmt.Println(skipped)
 	// Output:
 	// "" "": 250000000 nanocores, memory known: false
-	// "cart" "app": 7 nanocores, memory known: false
-	// [pod shop/cart container app: memory.workingSetBytes is not an unsigned integer]
+	// "cart" "app": 7 nanocores, memory known: true
+	// [pod shop/web: pod skipped: containers.memory.workingSetBytes is a JSON number -1]
 }

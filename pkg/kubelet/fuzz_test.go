@@ -3,7 +3,6 @@ package kubelet
 import (
 	"bytes"
 	"encoding/json"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -35,13 +34,16 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"node":{"cpu":{"usageNanoCores":1,"psi":{"full":{"total":2}}},"cpu":{"psi":{"full":null},"usageNanoCores":3}},"node":{"memory":{"rssBytes":4},"\u004eode":{},"memory":null}}`))
 	f.Add([]byte("{\"node\":{},\"pods\":[{\"\u017ftarttime\":null,\"podRef\":{\"name\":\"\xff\\ud83d\\ude00\\ud83d\",\"namespace\":\"a\\/b\",\"uid\":\"\\b\"}}]}"))
 	f.Fuzz(func(t *testing.T, body []byte) {
+		if exceedsLimits(body) {
+			return
+		}
 		scrape, skipped, err := Decode(body)
 		got := flatten(t, scrape)
 		if len(skipped) > maxNotes {
 			t.Errorf("%d notes", len(skipped))
 		}
 		nodes, mixed := survey(body)
-		switch valid := json.Valid(body) && nodes && bytes.Count(body, []byte{','}) <= maxValues; {
+		switch valid := json.Valid(body) && nodes; {
 		case valid && err != nil:
 			t.Fatalf("refused a summary: %v", err)
 		case !valid && err == nil:
@@ -51,14 +53,20 @@ func FuzzDecode(f *testing.F) {
 		if judgeErr != nil || !nodes || mixed || len(want) > maxContainers {
 			return
 		}
-		compare(t, got, want, true)
+		compare(t, got, want)
 	})
+}
+
+// exceedsLimits reports whether Decode and encoding/json may differ because of the size of body.
+// encoding/json allows 10,000 levels of nesting, which Decode counts from the start of each part.
+func exceedsLimits(body []byte) bool {
+	return checkPartSize(body) != nil || bytes.Count(body, []byte{'['})+bytes.Count(body, []byte{'{'}) > 10_000
 }
 
 // survey tells whether the document has a "node" object, which Kubernetes'
 // types can't, and whether a list in it comes twice, also as part of objects
 // that come twice: encoding/json then reads the second over the first. So with
-// a second node, on which it depends what the pods before it mean.
+// a second node, which Decode ignores.
 func survey(body []byte) (node, mixed bool) {
 	if !json.Valid(body) {
 		return false, false
@@ -100,13 +108,12 @@ func survey(body []byte) (node, mixed bool) {
 }
 
 // FuzzSyntax: whatever stands in a document, wherever it stands, Decode calls
-// it JSON if encoding/json does; and strings and numbers have the same values.
+// it JSON if encoding/json does.
 func FuzzSyntax(f *testing.F) {
 	for _, seed := range []string{
 		`0`, `-0`, `-`, `01`, `1.`, `.1`, `1e`, `1E+0`, `1e400`, `18446744073709551615`, `18446744073709551616`, `99999999999999999999`, `0x10`, `+1`, `NaN`, `-Infinity`,
 		`true`, `tru`, `truex`, `null`, `nul`, `""`, `"`, `"\`, `"\"`, `"\u12`, `"\ud83d\ude00"`, `"\ud83dx"`, `"\x"`, "\"\x1f\"", "\"\x7f\xff\"",
 		`[]`, `[`, `[,]`, `[1,]`, `[1 2]`, `[[[[]]],{"a":[]}]`, `{}`, `{"a"}`, `{"a":}`, `{"a":1,}`, `{a:1}`, `{"a":1]`, "\xef\xbb\xbf1", "1\x00", `1},"x":{"a":1`,
-		strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth), strings.Repeat(`{"a":`, 9_999) + "1" + strings.Repeat("}", 9_999),
 	} {
 		f.Add([]byte(seed))
 	}
@@ -116,25 +123,12 @@ func FuzzSyntax(f *testing.F) {
 			`{"node":{"startTime":%}}`, `{"node":{},"pods":[{"podRef":{"name":%}}]}`, `{"node":{"unknown":[{},%]}} `,
 		} {
 			body := bytes.Replace([]byte(frame), []byte{'%'}, part, 1)
-			if bytes.Count(body, []byte{','}) > maxValues {
+			if exceedsLimits(body) {
 				return
 			}
 			_, _, err := Decode(body)
 			if valid := json.Valid(body); valid != (err == nil) {
 				t.Errorf("%.100q: valid JSON %v, Decode %v", body, valid, err)
-			}
-		}
-		var text string
-		if part = bytes.Trim(part, " \t\r\n"); bytes.HasPrefix(part, []byte{'"'}) && json.Unmarshal(part, &text) == nil {
-			if got := (&scanner{data: part}).text(); string(got) != text {
-				t.Errorf("text %q, want %q", got, text)
-			}
-		}
-		var number json.Number
-		if json.Unmarshal(part, &number) == nil && len(part) > 0 && (isDigit(part[0]) || part[0] == '-') {
-			want, err := strconv.ParseUint(number.String(), 10, 64)
-			if got, ok := (&scanner{data: part}).number(); ok != (err == nil) || ok && got != want {
-				t.Errorf("number %d (%v), want %d (%v)", got, ok, want, err)
 			}
 		}
 	})

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
+
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -24,68 +27,56 @@ type podEntry struct {
 	liveness liveness
 }
 
-// addContainer keeps the container that was just read, with these flaws.
-func (d *decoder) addContainer(flaws []flaw) {
-	containerName := d.container.texts[nameText]
-	if problem := nameFlaw(containerName); problem != "" {
-		d.flaws = d.flaws[:len(d.flaws)-len(flaws)]
-		d.flaw("container skipped: name %s", problem)
-		return
+// containerSamples returns the samples of a pod's containers, sorted by name, without duplicate and
+// excess containers. A container that has just restarted may be listed next to its predecessor, which
+// is not a flaw.
+func (d *decoder) containerSamples(where place, containers []stats.ContainerStats) []model.Sample {
+	samples := make([]model.Sample, 0, min(len(containers), maxContainers))
+	for i := range containers {
+		if problem := nameFlaw("name", containers[i].Name); problem != "" {
+			d.notes.add(where, "container skipped: %s", problem)
+			continue
+		}
+		samples = append(samples, d.containerSample(where, &containers[i]))
 	}
-	s := d.sample(&d.container)
-	s.Name = d.names.keep(containerName)
-	for i := range flaws {
-		flaws[i].container = s.Name
-	}
-	d.containers = append(d.containers, s)
-	if len(d.containers) == 2*maxContainers {
-		d.dedupeContainers()
-	}
-}
-
-// dedupeContainers removes the pod's duplicate and excess containers. A container that has just
-// restarted may be listed next to its predecessor, which is not a flaw.
-func (d *decoder) dedupeContainers() {
-	kept, more := dedupe(d.containers, maxContainers, func(a, b model.Sample) int {
+	kept, more := dedupe(samples, maxContainers, func(a, b model.Sample) int {
 		return strings.Compare(a.Name, b.Name)
 	}, func(a, b model.Sample) int {
 		return cmp.Or(cmp.Compare(livenessOf(&a), livenessOf(&b)), compareSamples(a, b))
 	}, nil)
-	d.containers, d.moreContainers = kept, d.moreContainers+more
+	if more > 0 {
+		d.notes.add(where, "%d containers beyond %d skipped", more, maxContainers)
+	}
+	return kept
 }
 
-// addPod keeps the pod that was just read, unless it has no usable name.
-func (d *decoder) addPod() {
-	ref := &d.pod.texts
-	for i, label := range [numTexts]string{namespaceText: "namespace", nameText: "name", uidText: "uid"} {
-		if problem := nameFlaw(ref[i]); problem != "" {
-			d.flaw("pod skipped: podRef.%s %s", label, problem)
-			return
-		}
+// addPod keeps the samples of a pod, unless it has no usable name.
+func (d *decoder) addPod(where place, pod *stats.PodStats) {
+	ref := model.PodRef{Namespace: pod.PodRef.Namespace, Name: pod.PodRef.Name, UID: pod.PodRef.UID}
+	if problem := cmp.Or(nameFlaw("namespace", ref.Namespace), nameFlaw("name", ref.Name), nameFlaw("uid", ref.UID)); problem != "" {
+		d.notes.add(where, "pod skipped: podRef.%s", problem)
+		return
 	}
-	own := d.sample(&d.pod)
-	d.dedupeContainers()
-	if d.moreContainers > 0 {
-		d.flaw("%d containers beyond %d skipped", d.moreContainers, maxContainers)
-	}
+	own := d.podSample(where, pod)
+	containers := d.containerSamples(where, pod.Containers)
 
-	e := podEntry{start: own.Start, liveness: livenessOfPod(&own, d.containers)}
-	e.group.Pod = model.PodRef{
-		Namespace: d.names.keep(ref[namespaceText]), Name: d.names.keep(ref[nameText]), UID: d.names.keep(ref[uidText]),
-	}
+	e := podEntry{group: model.PodSamples{Pod: ref}, start: own.Start, liveness: livenessOfPod(&own, containers)}
 	e.ended = appendLastCounter(nil, &own)
-	for i := range d.containers {
-		e.ended = appendLastCounter(e.ended, &d.containers[i])
+	for i := range containers {
+		e.ended = appendLastCounter(e.ended, &containers[i])
 	}
-	d.containers = slices.DeleteFunc(d.containers, isEmptyOrEnded)
-	if !isEmptyOrEnded(own) || len(d.containers) > 0 {
-		e.group.Samples = make([]model.Sample, 0, 1+len(d.containers))
+	containers = slices.DeleteFunc(containers, isEmptyOrEnded)
+	if !isEmptyOrEnded(own) || len(containers) > 0 {
+		e.group.Samples = make([]model.Sample, 0, 1+len(containers))
 	}
 	if !isEmptyOrEnded(own) {
 		e.group.Samples = append(e.group.Samples, own)
 	}
-	e.group.Samples = append(e.group.Samples, d.containers...)
+	e.group.Samples = append(e.group.Samples, containers...)
 	d.pods = append(d.pods, e)
+	if len(d.pods) == 2*maxPods {
+		d.dedupePods()
+	}
 }
 
 // dedupePods removes the document's duplicate and excess pods.
@@ -96,8 +87,7 @@ func (d *decoder) dedupePods() {
 		return cmp.Or(cmp.Compare(a.liveness, b.liveness), cmp.Compare(a.start, b.start),
 			slices.CompareFunc(a.group.Samples, b.group.Samples, compareSamples))
 	}, func(e *podEntry) {
-		d.flaw("listed more than once: the entry that is in use is kept, of several the one started last")
-		d.flushFlaws(place{namespace: []byte(e.group.Pod.Namespace), pod: []byte(e.group.Pod.Name)})
+		d.notes.add(placeOfPod(e.group.Pod.Namespace, e.group.Pod.Name), "listed more than once: the entry that is in use is kept, of several the one started last")
 	})
 	d.pods, d.morePods = kept, d.morePods+more
 }
@@ -106,17 +96,15 @@ func (d *decoder) dedupePods() {
 func (d *decoder) finish() (_ model.Scrape, ended []model.PodSamples) {
 	d.dedupePods()
 	if d.morePods > 0 {
-		d.flaw("%d pods beyond %d skipped", d.morePods, maxPods)
-		d.flushFlaws(place{whole: true})
+		d.notes.add(place{whole: true}, "%d pods beyond %d skipped", d.morePods, maxPods)
 	}
 	d.dedupeVolumes()
 	if d.moreVolumes > 0 {
-		d.flaw("%d volumes beyond %d skipped", d.moreVolumes, maxVolumes)
-		d.flushFlaws(place{whole: true})
+		d.notes.add(place{whole: true}, "%d volumes beyond %d skipped", d.moreVolumes, maxVolumes)
 	}
 	scrape := model.Scrape{Groups: make([]model.PodSamples, 0, 1+len(d.pods)), Volumes: d.volumes}
-	if hasValues(&d.nodeSample) {
-		scrape.Groups = append(scrape.Groups, model.PodSamples{Samples: []model.Sample{d.nodeSample}})
+	if hasValues(&d.node) {
+		scrape.Groups = append(scrape.Groups, model.PodSamples{Samples: []model.Sample{d.node}})
 	}
 	for i := range d.pods {
 		if group := &d.pods[i].group; len(group.Samples) > 0 && !d.isReplaced(i) {
@@ -153,7 +141,7 @@ func (d *decoder) isReplaced(i int) bool {
 // keeps the greatest by value. It calls onDuplicate, if not nil, for each of the others.
 //
 // The result depends neither on the order of the entries, which changes between responses, nor on
-// intermediate calls. The decoder therefore calls it whenever there are 2*limit entries, which
+// intermediate calls. The decoder therefore calls it whenever there are 2*limit pods or volumes, which
 // bounds their memory.
 func dedupe[T any](entries []T, limit int, name, value func(a, b T) int, onDuplicate func(*T)) (kept []T, more int) {
 	slices.SortFunc(entries, func(a, b T) int {
@@ -178,20 +166,16 @@ func dedupe[T any](entries []T, limit int, name, value func(a, b T) int, onDupli
 	return kept, more
 }
 
-// nameFlaw describes the problem with a namespace, name or UID, or returns "". A slash or a control
-// character could impersonate another entity in a key, a path or a log.
-func nameFlaw(name []byte) string {
+// nameFlaw describes the problem with the namespace, name or UID in a field, or returns "". A slash or a
+// control character could impersonate another entity in a key, a path or a log.
+func nameFlaw(field, name string) string {
 	switch {
-	case len(name) == 0:
-		return "is empty"
+	case name == "":
+		return field + " is empty"
 	case len(name) > model.MaxName:
-		return "is too long"
-	}
-	for i, c := range name {
-		// In UTF-8, the control characters U+0080 to U+009F begin with 0xc2.
-		if c == '/' || c < ' ' || c == 0x7f || c == 0xc2 && name[i+1] < 0xa0 {
-			return "has a slash or a control character: " + sanitize(name)
-		}
+		return field + " is too long"
+	case strings.Contains(name, "/") || strings.ContainsFunc(name, unicode.IsControl):
+		return field + " has a slash or a control character: " + sanitize(name)
 	}
 	return ""
 }

@@ -52,8 +52,8 @@ func TestDecodeGroups(t *testing.T) {
 				`pod ""/a: pod skipped: podRef.namespace is empty`, `pod a/"": pod skipped: podRef.name is empty`, `pod a/a: pod skipped: podRef.uid is empty`,
 				`pod a/b/a: pod skipped: podRef.namespace has a slash`, `pod a/` + strings.Repeat("x", 80) + `…: pod skipped: podRef.name is too long`,
 				`pod a/"a\x00b": pod skipped: podRef.name has a slash or a control character: "a\x00b"`, `pod a/a: pod skipped: podRef.uid has`,
-				`pod a/"": podRef.name is a JSON number`, `pod a/"": pod skipped: podRef.name is empty`,
-				`document: podRef is a JSON string`, `document: pod skipped`, `document: pod skipped`, `document: pods[] is a JSON string`,
+				`pod a/"": pod skipped: podRef.name is a JSON number`,
+				`document: pod skipped: podRef is a JSON string`, `document: pod skipped: podRef.namespace is empty`, `document: pod skipped: it is a JSON string`,
 			},
 		},
 		"containers with names that cannot be": {
@@ -63,9 +63,9 @@ func TestDecodeGroups(t *testing.T) {
 				"pod a/a: container skipped: name has a slash or a control character: x/y"},
 		},
 		"containers are no list": {
-			pods:  []string{named("a", "a", "u", ","+cpu+`,"containers":{"name":"x"}`)},
-			want:  []string{"a/a/u: @0"},
-			notes: []string{"pod a/a: containers is a JSON object"},
+			pods:  []string{named("a", "a", "u", ","+cpu+`,"containers":{"name":"x"}`), named("a", "b", "u", ","+cpu)},
+			want:  []string{"a/b/u: @0"},
+			notes: []string{"pod a/a: pod skipped: containers is a JSON object"},
 		},
 		"nothing is left over from the pod before": {
 			pods: []string{
@@ -122,7 +122,7 @@ func TestDecodeKeepsNothing(t *testing.T) {
 	for i := range body {
 		body[i] = 'x'
 	}
-	compare(t, flatten(t, before), want, false)
+	compare(t, flatten(t, before), want)
 	if got := strings.Join(skipped, "\n"); got != wantNotes {
 		t.Errorf("notes were %q and are %q", wantNotes, got)
 	}

@@ -19,6 +19,9 @@ const (
 	// decodeMemory is what decoding may allocate in all, in bytes for one of
 	// the body, and besides. Samples take 176 for 40; the race detector doubles it.
 	decodeMemory, decodeMemoryBesides = 16, 2 << 20
+	// denseMemory replaces decodeMemory for tiny values, each of which becomes one of the kubelet's
+	// structs. Most of it is garbage, because only one part is held at a time.
+	denseMemory = 128
 )
 
 // TestHostileBodies has bodies that no kubelet sends, decoded and fetched.
@@ -33,6 +36,7 @@ func TestHostileBodies(t *testing.T) {
 	number := func(text string) string {
 		return `{"node":{"memory":{"rssBytes":1},"cpu":{"usageNanoCores":` + text + `}}}`
 	}
+	million := func(element string) string { return strings.Repeat(element+",", 999_999) + element }
 	// repeat makes a list of hostileSize, or of as many values as there may be.
 	repeat := func(format string) string {
 		var b strings.Builder
@@ -49,18 +53,19 @@ func TestHostileBodies(t *testing.T) {
 		kind   Kind
 		groups int
 		part   string // of the error or of the first note
+		dense  bool   // see denseMemory
 	}{
-		"a million lists":             {body: document(`"x":` + strings.Repeat("[", 1_000_000)), kind: Malformed, part: "at most 10000"},
-		"a million lists, closed":     {body: document(`"x":` + strings.Repeat("[", 1_000_000) + strings.Repeat("]", 1_000_000)), kind: Malformed, part: "at most 10000"},
-		"a million objects":           {body: document(`"x":` + strings.Repeat(`{"":`, 1_000_000)), kind: Malformed, part: "at most 10000"},
-		"a million lists as a number": {body: number(strings.Repeat("[", 1_000_000)), kind: Malformed, part: "at most 10000"},
-		"a million lists as pods":     {body: document(`"pods":` + strings.Repeat("[", 1_000_000)), kind: Malformed, part: "at most 10000"},
+		"a million lists":             {body: document(`"x":` + strings.Repeat("[", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
+		"a million lists, closed":     {body: document(`"x":` + strings.Repeat("[", 1_000_000) + strings.Repeat("]", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
+		"a million objects":           {body: document(`"x":` + strings.Repeat(`{"":`, 1_000_000)), kind: Malformed, part: "exceeded max depth"},
+		"a million lists as a number": {body: number(strings.Repeat("[", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
+		"a million lists as pods":     {body: document(`"pods":` + strings.Repeat("[", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
 		"9,000 lists":                 {body: document(`"x":` + strings.Repeat("[", 9_000) + strings.Repeat("]", 9_000)), groups: 1},
 
-		"the same number 100,000 times": {body: `{"node":{"cpu":{` + strings.Repeat(`"usageNanoCores":1,`, 100_000) + `"usageNanoCores":2}}}`, groups: 1},
-		"100,000 nodes":                 {body: `{` + strings.Repeat(`"node":{"cpu":{"usageNanoCores":1}},`, 100_000) + `"pods":[]}`, groups: 1},
-		"100,000 lists of pods":         {body: document(strings.Repeat(`"pods":[{}],`, 100_000) + `"pods":null`), groups: 1, part: "pod skipped"},
-		"the same pod for ever":         {body: document(`"pods":[` + repeat(`{"podRef":{"namespace":"n","name":"p","uid":"u"},"cpu":{"usageNanoCores":%d}}`) + `]`), groups: 2, part: "pod n/p: listed more than once"},
+		"the same number 10,000 times": {body: `{"node":{"cpu":{` + strings.Repeat(`"usageNanoCores":1,`, 10_000) + `"usageNanoCores":2}}}`, groups: 1},
+		"100,000 nodes":                {body: `{` + strings.Repeat(`"node":{"cpu":{"usageNanoCores":1}},`, 100_000) + `"pods":[]}`, groups: 1},
+		"100,000 lists of pods":        {body: document(strings.Repeat(`"pods":[{}],`, 100_000) + `"pods":null`), groups: 1, part: "pod skipped", dense: true},
+		"the same pod for ever":        {body: document(`"pods":[` + repeat(`{"podRef":{"namespace":"n","name":"p","uid":"u"},"cpu":{"usageNanoCores":%d}}`) + `]`), groups: 2, part: "pod n/p: listed more than once"},
 
 		"NaN":               {body: number("NaN"), kind: Malformed, part: "invalid character 'N'"},
 		"nan":               {body: number("nan"), kind: Malformed, part: "invalid character 'a'"},
@@ -71,38 +76,43 @@ func TestHostileBodies(t *testing.T) {
 		"0x10":              {body: number("0x10"), kind: Malformed, part: "invalid character 'x'"},
 		"+1":                {body: number("+1"), kind: Malformed, part: "invalid character '+'"},
 		".5":                {body: number(".5"), kind: Malformed, part: "invalid character '.'"},
-		"1.":                {body: number("1."), kind: Malformed, part: "want a digit"},
-		"1e":                {body: number("1e"), kind: Malformed, part: "want a digit"},
-		"-":                 {body: number("-"), kind: Malformed, part: "want a value"},
+		"1.":                {body: number("1."), kind: Malformed, part: "in numeric literal"},
+		"1e":                {body: number("1e"), kind: Malformed, part: "of numeric literal"},
+		"-":                 {body: number("-"), kind: Malformed, part: "in numeric literal"},
 		"1_000":             {body: number("1_000"), kind: Malformed, part: "invalid character '_'"},
-		"1e400":             {body: number("1e400"), groups: 1, part: "node: cpu.usageNanoCores is not an unsigned integer"},
-		"1e3":               {body: number("1e3"), groups: 1, part: "not an unsigned integer"},
-		"1.0":               {body: number("1.0"), groups: 1, part: "not an unsigned integer"},
-		"-0":                {body: number("-0"), groups: 1, part: "not an unsigned integer"},
-		"-1":                {body: number("-1"), groups: 1, part: "not an unsigned integer"},
-		"2 to the 64th":     {body: number("18446744073709551616"), groups: 1, part: "not an unsigned integer"},
-		"a million digits":  {body: number(strings.Repeat("9", 1_000_000)), groups: 1, part: "not an unsigned integer"},
-		`"NaN"`:             {body: number(`"NaN"`), groups: 1, part: "not an unsigned integer"},
-		"true":              {body: number("true"), groups: 1, part: "not an unsigned integer"},
+		"1e400":             {body: number("1e400"), groups: 1, part: "node: cpu.usageNanoCores skipped"},
+		"1e3":               {body: number("1e3"), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"1.0":               {body: number("1.0"), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"-0":                {body: number("-0"), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"-1":                {body: number("-1"), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"2 to the 64th":     {body: number("18446744073709551616"), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"a million digits":  {body: number(strings.Repeat("9", 1_000_000)), groups: 1, part: "cpu.usageNanoCores skipped"},
+		`"NaN"`:             {body: number(`"NaN"`), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"true":              {body: number("true"), groups: 1, part: "cpu.usageNanoCores skipped"},
 		"TRUE":              {body: number("TRUE"), kind: Malformed, part: "invalid character 'T'"},
 		"a control in text": {body: document("\"x\":\"\n\""), kind: Malformed, part: "invalid character '\\n'"},
 
 		"10,000 pods": {body: document(`"pods":[` + pods(10_000, pod) + `]`), groups: 1 + maxPods, part: "document: 7952 pods beyond 2048 skipped"},
 		// The notes of a pod must not end up at another that is dropped when there are too many.
 		"flawed duplicates": {body: document(`"pods":[` + pods(2*maxPods-1, `{"podRef":{"namespace":"n","name":"p","uid":"u"},"cpu":{"usageNanoCores":%d}}`) + `,{"podRef":{"namespace":"n","name":"last","uid":"u"},"memory":7}]`),
-			groups: 2, part: "pod n/last: memory is a JSON number"},
-		"pods for ever":          {body: document(`"pods":[` + repeat(pod) + `]`), groups: 1 + maxPods, part: "pods beyond 2048 skipped"},
-		"containers for ever":    {body: onePod(repeat(`{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 2, part: "containers beyond 512 skipped"},
-		"containers with a name": {body: onePod(repeat(`{"name":"c%d"}`)), groups: 1, part: "containers beyond 512 skipped"},
-		"nameless containers":    {body: onePod(repeat(`{"x":%d}`)), groups: 1, part: "container skipped: name is empty"},
-		"broken containers":      {body: onePod(repeat(`{"cpu":{"usageNanoCores":-%d}}`)), groups: 1, part: "container skipped: name is empty"},
-		"times that are none":    {body: onePod(repeat(`{"name":"c","startTime":"%d"}`)), groups: 1, part: "startTime is not a valid time"},
-		"interfaces for ever":    {body: `{"node":{"network":{"interfaces":[` + repeat(`{"name":"i%d","rxBytes":1}`) + `]}}}`, groups: 1},
-		"too many values":        {body: document(`"x":[` + strings.Repeat("0,", maxValues) + `0]`), kind: Malformed, part: "at most 1048576 are read"},
-		"a name of 2 MB":         {body: onePod(`{"name":"` + strings.Repeat("n", hostileSize) + `"}`), groups: 1, part: "name is too long"},
-		"an escaped name of 2 MB": {body: onePod(`{"name":"` + strings.Repeat(`\n`, hostileSize/2) + `"}`), groups: 1,
+			groups: 2, part: "pod n/last: pod skipped: memory is a JSON number"},
+		"pods for ever":       {body: document(`"pods":[` + repeat(pod) + `]`), groups: 1 + maxPods, part: "pods beyond 2048 skipped"},
+		"10,000 containers":   {body: onePod(pods(10_000, `{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 2, part: "containers beyond 512 skipped", dense: true},
+		"nameless containers": {body: onePod(pods(10_000, `{"x":%d}`)), groups: 1, part: "container skipped: name is empty", dense: true},
+		"containers for ever": {body: onePod(repeat(`{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 1, part: "pod skipped"},
+		"10,000 interfaces":   {body: `{"node":{"network":{"interfaces":[` + pods(10_000, `{"name":"i%d","rxBytes":1}`) + `]}}}`, groups: 1, dense: true},
+		"interfaces for ever": {body: `{"node":{"cpu":{"usageNanoCores":1},"network":{"interfaces":[` + repeat(`{"name":"i%d","rxBytes":1}`) + `]}}}`,
+			groups: 1, part: "node: network skipped"},
+		// Each of these elements would take 136 bytes.
+		"a million empty containers":    {body: document(`"pods":[{"containers":[` + million("{}") + `]},` + pods(1, pod) + `]`), groups: 2, part: "at most 2097152 are read"},
+		"a million zeros as containers": {body: document(`"pods":[{"containers":[` + million("0") + `]},` + pods(1, pod) + `]`), groups: 2, part: "at most 65536 are read"},
+		"a million system containers": {body: `{"node":{"systemContainers":[` + million("0") + `],"cpu":{"usageNanoCores":1}},"pods":[` + pods(1, pod) + `]}`,
+			groups: 2, part: "node: systemContainers skipped"},
+		"too many values": {body: document(`"x":[` + strings.Repeat("0,", maxValues) + `0]`), kind: Malformed, part: "at most 1048576 are read"},
+		"a name of 1 MB":  {body: onePod(`{"name":"` + strings.Repeat("n", hostileSize/2) + `"}`), groups: 1, part: "name is too long"},
+		"an escaped name of 1 MB": {body: onePod(`{"name":"` + strings.Repeat(`\n`, hostileSize/4) + `"}`), groups: 1,
 			part: "name is too long"},
-		"a time of 2 MB": {body: `{"node":{"startTime":"` + strings.Repeat("2", hostileSize) + `"}}`, part: "node: startTime is not a valid time"},
+		"a time of 2 MB": {body: `{"node":{"startTime":"` + strings.Repeat("2", hostileSize) + `"}}`, part: "node: startTime skipped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if len(test.body) > DefaultMaxBody {
@@ -112,10 +122,14 @@ func TestHostileBodies(t *testing.T) {
 			var skipped []string
 			var err error
 			var groups int
+			perByte := uint64(decodeMemory)
+			if test.dense {
+				perByte = denseMemory
+			}
 			if n := testenv.Allocated(func() {
 				scrape, s, e := Decode(body)
 				groups, skipped, err = len(scrape.Groups), s, e
-			}); n > decodeMemory*uint64(len(body))+decodeMemoryBesides {
+			}); n > perByte*uint64(len(body))+decodeMemoryBesides {
 				t.Errorf("decoding %d bytes allocated %d MiB", len(body), n>>20)
 			}
 			failure, _ := errors.AsType[*Error](err)

@@ -72,9 +72,9 @@ func TestDocumentKinds(t *testing.T) {
 			notes: "pod shop/cart: listed more than once",
 		},
 		"a volume without a usable name or number": {
-			document: pod(`"volume":[{"usedBytes":3,"pvcRef":{"name":"a/b","namespace":"shop"}},{"usedBytes":-1,"inodes":0,"pvcRef":{"name":"data","namespace":"shop"}}]`),
+			document: pod(`"volume":[{"usedBytes":3,"pvcRef":{"name":"a/b","namespace":"shop"}},{"usedBytes":18446744073709551615,"inodes":0,"pvcRef":{"name":"data","namespace":"shop"}}]`),
 			want:     "volume shop/data: rootfsInodes 0",
-			notes:    "pod shop/cart: volume skipped: pvcRef.name has a slash or a control character: a/b\npod shop/cart: volume[].usedBytes is not an unsigned integer",
+			notes:    "pod shop/cart: volume skipped: pvcRef.name has a slash or a control character: a/b\npod shop/cart: volume[].usedBytes is out of range",
 		},
 		"a static pod has a hash as UID": {
 			document: `{"node":{},"pods":[{"podRef":{"name":"etcd-1","namespace":"kube-system","uid":"3b1a7c9f2d4e5f60718293a4b5c6d7e8"},"cpu":{"usageNanoCores":1}}]}`,
@@ -148,11 +148,20 @@ func TestDocumentKinds(t *testing.T) {
 			document: app(`"startTime":"1970-01-01T00:00:00Z","cpu":{"time":"1970-01-01T00:00:00Z","usageNanoCores":1},"memory":{"time":"2026-11-21T03:14:24Z"}`),
 			want:     "shop/cart app: measured 03:14:24, cpu 1",
 		},
-		"times that are none": {
-			document: app(`"startTime":"yesterday","cpu":{"time":12,"usageNanoCores":1},"memory":{"time":"1969-12-31T23:59:59Z"}`),
+		"a time before 1970": {
+			document: app(`"cpu":{"usageNanoCores":1},"memory":{"time":"1969-12-31T23:59:59Z"}`),
 			want:     "shop/cart app: cpu 1",
-			notes: "pod shop/cart container app: startTime is not a valid time\npod shop/cart container app: cpu.time is not a valid time\n" +
-				"pod shop/cart container app: memory.time is not a valid time",
+			notes:    "pod shop/cart container app: memory.time is not a valid time",
+		},
+		"a time that is none costs its pod": {
+			document: app(`"startTime":"yesterday","cpu":{"usageNanoCores":1}`),
+			notes:    "pod shop/cart: pod skipped: yesterday is not a valid time",
+		},
+		"the node's times that are none cost only themselves": {
+			document: node(`"startTime":"yesterday","cpu":{"time":12,"usageNanoCores":1},"memory":{"time":"","rssBytes":2},"systemContainers":[{"startTime":"x"}]`),
+			want:     "node: cpu 1, rss 2",
+			notes: "node: startTime skipped: yesterday is not a valid time\nnode: cpu.time skipped: cpu.time is a JSON number\n" +
+				"node: memory.time skipped: \"\" is not a valid time\nnode: systemContainers skipped: x is not a valid time",
 		},
 		"a time with an offset and an escape": {
 			document: app(`"cpu":{"time":"2026-11-21\u005403:14:44Z","usageNanoCores":1},"startTime":"2026-11-21T04:14:47+01:00"`),
@@ -176,19 +185,21 @@ func TestDocumentKinds(t *testing.T) {
 				"pod shop/cart container app: memory.workingSetBytes is out of range: 18446744073709547520\n" +
 				"pod shop/cart container app: logs.usedBytes is out of range: 1152921504606846977",
 		},
-		"numbers that are none": {
-			document: app(`"cpu":{"usageNanoCores":"1","usageCoreNanoSeconds":-1},"memory":{"usageBytes":1.5,"workingSetBytes":1e400,"rssBytes":[7]},
-				"swap":{"swapUsageBytes":18446744073709551616},"rootfs":{"usedBytes":{}},"logs":{"usedBytes":9}`),
-			want: "shop/cart app: logs 9",
-			notes: "pod shop/cart container app: cpu.usageNanoCores is not an unsigned integer\npod shop/cart container app: cpu.usageCoreNanoSeconds is not an unsigned integer\n" +
-				"pod shop/cart container app: memory.usageBytes is not an unsigned integer\npod shop/cart container app: memory.workingSetBytes is not an unsigned integer\n" +
-				"pod shop/cart container app: memory.rssBytes is not an unsigned integer\npod shop/cart container app: swap.swapUsageBytes is not an unsigned integer\n" +
-				"pod shop/cart container app: rootfs.usedBytes is not an unsigned integer",
+		"a number that is none costs its pod, and does not become 0": {
+			document: app(`"cpu":{"usageNanoCores":1,"usageCoreNanoSeconds":-1},"logs":{"usedBytes":9}`),
+			notes:    "pod shop/cart: pod skipped: containers.cpu.usageCoreNanoSeconds is a JSON number -1",
+		},
+		"the node's numbers that are none cost only themselves": {
+			document: node(`"cpu":{"usageNanoCores":"1","usageCoreNanoSeconds":-1},"memory":{"usageBytes":1.5,"workingSetBytes":8,"rssBytes":[7]},
+				"swap":{"swapUsageBytes":18446744073709551616},"fs":{"usedBytes":{},"capacityBytes":9}`),
+			want: "node: memory 8, rootfsCapacity 9",
+			notes: "node: cpu.usageCoreNanoSeconds skipped\nnode: cpu.usageNanoCores skipped\nnode: memory.rssBytes skipped\n" +
+				"node: memory.usageBytes skipped\nnode: swap.swapUsageBytes skipped\nnode: fs.usedBytes skipped",
 		},
 		"another type for a whole part": {
-			document: app(`"cpu":"busy","memory":{"rssBytes":1},"io":[1],"swap":{"swapUsageBytes":2}`),
-			want:     "shop/cart app: rss 1, swap 2",
-			notes:    "pod shop/cart container app: cpu is a JSON string\npod shop/cart container app: io is a JSON list",
+			document: node(`"cpu":"busy","memory":{"rssBytes":1},"io":[1],"swap":{"swapUsageBytes":2}`),
+			want:     "node: rss 1, swap 2",
+			notes:    "node: cpu skipped: cpu is a JSON string\nnode: io skipped: io is a JSON array",
 		},
 
 		// The network.
@@ -210,9 +221,9 @@ func TestDocumentKinds(t *testing.T) {
 			want:     "shop/cart: cpu 1",
 		},
 		"interfaces that don't add up": {
-			document: pod(`"cpu":{"usageNanoCores":1},"network":{"interfaces":[{"name":"a","rxBytes":18446744073709551615,"txBytes":1},{"name":"b","rxBytes":1,"txBytes":"?"},{"name":"c","rxBytes":1,"txBytes":1}]}`),
-			want:     "shop/cart: cpu 1",
-			notes:    "pod shop/cart: network.interfaces[].rxBytes is not an unsigned integer\npod shop/cart: network.interfaces[].txBytes is not an unsigned integer",
+			document: pod(`"cpu":{"usageNanoCores":1},"network":{"interfaces":[{"name":"a","rxBytes":18446744073709551615,"txBytes":1},{"name":"b","rxBytes":1,"txBytes":1},{"name":"c","rxBytes":1,"txBytes":1}]}`),
+			want:     "shop/cart: cpu 1, networkTx 3",
+			notes:    "pod shop/cart: the sum of networkRx over network.interfaces is out of range",
 		},
 
 		"a node without eth0: its hardware, and not the same bytes again": {

@@ -1,85 +1,107 @@
 package kubelet
 
 import (
-	"bytes"
 	"math"
 	"regexp"
 	"slices"
+	"strings"
+
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// defaultInterface is the only name that the kubelet treats as the default interface. It reports
-// that interface's counters outside the list of interfaces.
-const defaultInterface = "eth0"
+const (
+	// defaultInterface is the only name that the kubelet treats as the default interface. It reports
+	// that interface's counters outside the list of interfaces.
+	defaultInterface  = "eth0"
+	loopbackInterface = "lo"
+)
 
 // maxNodeInterfaces limits the node's interfaces that are recorded to detect pods in the host
 // network. The kernel lists the oldest first.
 const maxNodeInterfaces = 64
 
-// A network sums an entity's interfaces, except the loopback.
-type network struct {
-	all traffic // used for pods, which own all their interfaces
-	// For the node, hardware sums the interfaces with hardware names. renamed sums those with
-	// neither a hardware name nor a known virtual one, which are probably renamed hardware.
-	hardware, renamed traffic
-	shared            int // the number of the node's interfaces that this pod also has
-}
-
-// A traffic sums the counters of several interfaces.
-type traffic struct{ rx, tx, rxErrors, txErrors sum }
-
-// inUse reports whether any bytes were received or sent.
-func (t *traffic) inUse() bool { return t.rx.value|t.tx.value != 0 }
-
-func (t *traffic) add(nic *entity) {
-	t.rx.add(nic, model.NetworkRx)
-	t.tx.add(nic, model.NetworkTx)
-	t.rxErrors.add(nic, model.NetworkRxErrors)
-	t.txErrors.add(nic, model.NetworkTxErrors)
-}
-
-// A sum is absent until a value is added. It becomes invalid on an invalid value or an overflow,
-// because a partial sum would be wrong.
-type sum struct {
-	value            uint64
-	present, invalid bool
-}
-
-// add adds a metric of e. An absent one adds nothing.
-func (s *sum) add(e *entity, m model.Metric) {
-	v, ok := e.sample.Get(m)
-	s.invalid = s.invalid || e.invalid&(1<<m) != 0 || v > math.MaxUint64-s.value
-	s.present = s.present || ok
-	s.value += v
-}
-
-// readInterfaces reads the list of e's interfaces.
-func (d *decoder) readInterfaces(e *entity) {
-	e.network = network{}
-	if e == &d.node {
-		d.nodeInterfaces = d.nodeInterfaces[:0]
+// setNetwork sets the byte and error counters of the default interface. Without a default interface,
+// it sets the sums over fallback, except the loopback. A sum that overflows is absent.
+func (b *sampleBuilder) setNetwork(network *stats.NetworkStats, fallback []stats.InterfaceStats) {
+	if network == nil {
+		return
 	}
-	// Flaws of single interfaces are not recorded. Only the validity of the sum matters, and only
-	// if there is no default interface.
-	d.mute = true
-	for more := d.scan.begin('['); more; more = d.scan.next(']') {
-		if !d.element(interfaceFields, "", &d.nic) {
-			invalid := sum{invalid: true}
-			e.network.all = traffic{invalid, invalid, invalid, invalid}
-		} else if name := d.nic.texts[nameText]; string(name) != "lo" {
-			e.network.all.add(&d.nic)
-			switch {
-			case e != &d.node:
-			case isHardware(name):
-				e.network.hardware.add(&d.nic)
-			case !isSoftware(name):
-				e.network.renamed.add(&d.nic)
-			}
-			d.matchInterface(e, name)
+	hasDefault := network.RxBytes != nil || network.TxBytes != nil
+	for _, m := range model.NetworkCounters {
+		if hasDefault {
+			b.set(m, counterOf(&network.InterfaceStats, m), anyNumber, "network")
+		} else {
+			b.setSum(m, fallback)
 		}
 	}
-	d.mute = false
+}
+
+// setSum sets a counter to its sum over the interfaces that report it.
+func (b *sampleBuilder) setSum(m model.Metric, interfaces []stats.InterfaceStats) {
+	var sum uint64
+	isReported := false
+	for i := range interfaces {
+		value := counterOf(&interfaces[i], m)
+		if value == nil || interfaces[i].Name == loopbackInterface {
+			continue
+		}
+		if *value > math.MaxUint64-sum {
+			b.notes.add(b.where, "the sum of %v over network.interfaces is out of range", m)
+			return
+		}
+		sum += *value
+		isReported = true
+	}
+	if isReported {
+		b.sample.Set(m, sum)
+	}
+}
+
+// counterOf returns an interface's value for one of [model.NetworkCounters].
+func counterOf(nic *stats.InterfaceStats, m model.Metric) *uint64 {
+	switch m {
+	case model.NetworkRx:
+		return nic.RxBytes
+	case model.NetworkTx:
+		return nic.TxBytes
+	case model.NetworkRxErrors:
+		return nic.RxErrors
+	default:
+		return nic.TxErrors
+	}
+}
+
+// hasTraffic reports whether an interface has received or sent any bytes.
+func hasTraffic(nic stats.InterfaceStats) bool {
+	hasReceived := nic.RxBytes != nil && *nic.RxBytes > 0
+	hasSent := nic.TxBytes != nil && *nic.TxBytes > 0
+	return hasReceived || hasSent
+}
+
+// hardwareInterfaces returns the node's interfaces that count each byte once. These are the interfaces
+// with hardware names. If they have no traffic, the interfaces without a known virtual name are
+// probably renamed hardware. If those have no traffic either, it returns all interfaces.
+func hardwareInterfaces(node *stats.NetworkStats) []stats.InterfaceStats {
+	if node == nil {
+		return nil
+	}
+	var hardware, renamed []stats.InterfaceStats
+	for _, nic := range node.Interfaces {
+		if isHardware(nic.Name) {
+			hardware = append(hardware, nic)
+		} else if nic.Name != loopbackInterface && !isSoftware(nic.Name) {
+			renamed = append(renamed, nic)
+		}
+	}
+	switch {
+	case slices.ContainsFunc(hardware, hasTraffic):
+		return hardware
+	case slices.ContainsFunc(renamed, hasTraffic):
+		return renamed
+	}
+	return node.Interfaces
 }
 
 // hardwareName matches the names that Linux, systemd or biosdevname gives to hardware. Virtual
@@ -88,94 +110,61 @@ func (d *decoder) readInterfaces(e *entity) {
 var hardwareName = regexp.MustCompile(`^((en|eth|em|ib|wl|ww)[[:alnum:]]|p\d)[[:alnum:]]*$`)
 
 // isHardware reports whether name is that of hardware. On AWS, pods' veth devices begin with eni.
-func isHardware(name []byte) bool {
-	return hardwareName.Match(name) && !bytes.HasPrefix(name, []byte("eni"))
+func isHardware(name string) bool {
+	return hardwareName.MatchString(name) && !strings.HasPrefix(name, "eni")
 }
 
 // isSoftware reports whether name is one that Linux, its tools, a network plugin or Windows gives to a
 // virtual interface.
-func isSoftware(name []byte) bool {
+func isSoftware(name string) bool {
 	// The virtual switch and its ports. A virtual machine's hardware is "Microsoft Hyper-V Network Adapter".
-	if bytes.HasPrefix(name, []byte("Hyper-V Virtual ")) {
+	if strings.HasPrefix(name, "Hyper-V Virtual ") {
 		return true
 	}
-	stem := name[:len(name)-len(bytes.TrimLeft(name, "abcdefghijklmnopqrstuvwxyz"))]
-	switch string(stem) {
+	stem := name[:len(name)-len(strings.TrimLeft(name, "abcdefghijklmnopqrstuvwxyz"))]
+	switch stem {
 	case "bond", "br", "dummy", "gre", "gretap", "ifb", "ip", "macvtap", "sit", "tap", "team", "tun", "tunl", "virbr", "vlan", "vnet", "vxlan", "wg",
 		"antrea", "cbr", "cilium", "cni", "datapath", "flannel", "genev", "kube", "nodelocaldns", "ovn", "ovs", "podman", "weave", "wireguard":
 		return true
 	}
 	for _, podEnd := range [...]string{"azv", "cali", "eni", "gke", "lxc"} { // a hash follows
-		if bytes.HasPrefix(name, []byte(podEnd)) {
+		if strings.HasPrefix(name, podEnd) {
 			return true
 		}
 	}
-	return bytes.IndexByte(name, '.') >= 0 // a VLAN
+	return strings.Contains(name, ".") // a VLAN
 }
 
-// matchInterface records an interface of the node, or counts a pod's interface if the node has it too. It
-// ignores eth0 and unused tunnels, which any network namespace may have.
-func (d *decoder) matchInterface(e *entity, name []byte) {
-	rx, _ := d.nic.sample.Get(model.NetworkRx)
-	tx, _ := d.nic.sample.Get(model.NetworkTx)
-	switch {
-	case string(name) == defaultInterface || rx == 0 && tx == 0:
-	case e != &d.node:
-		if !d.usesHostNetwork(e) && slices.ContainsFunc(d.nodeInterfaces, func(n []byte) bool { return bytes.Equal(n, name) }) {
-			e.network.shared++
-		}
-	case len(d.nodeInterfaces) < maxNodeInterfaces:
-		d.nodeInterfaces = append(d.nodeInterfaces, name)
-	}
+// isDistinctive reports whether an interface helps to identify a network namespace. Any namespace may
+// have the loopback, eth0 and unused tunnels.
+func isDistinctive(nic stats.InterfaceStats) bool {
+	isCommon := nic.Name == loopbackInterface || nic.Name == defaultInterface
+	return !isCommon && hasTraffic(nic)
 }
 
-// usesHostNetwork reports whether the interfaces read so far place a pod in the host network: it has most of
-// the node's interfaces. A majority suffices, because interfaces come and go between two
-// measurements.
-func (d *decoder) usesHostNetwork(pod *entity) bool {
-	return pod.network.shared > len(d.nodeInterfaces)/2
-}
-
-// setNetwork sets the sample's byte and error counters. It uses the first available source: the
-// kubelet's default interface, the sum over the node's hardware, the sum over its renamed hardware,
-// or the sum over all interfaces, as for a pod. A sum that includes an invalid counter is absent.
-//
-// A pod in the host network has no counters, because they would count the whole node's traffic. If
-// the node has only eth0, such a pod is indistinguishable from one that causes nearly all of the
-// node's traffic.
-func (d *decoder) setNetwork(s *model.Sample, e *entity) {
-	const either = 1<<model.NetworkRx | 1<<model.NetworkTx
-	inHost := d.usesHostNetwork(e)
-	if (s.Present()|e.invalid)&either != 0 && !inHost {
-		return // the sample has the default interface's counters
+// distinctiveInterfaces returns the names of up to maxNodeInterfaces distinctive interfaces of the node.
+func distinctiveInterfaces(node *stats.NetworkStats) []string {
+	if node == nil {
+		return nil
 	}
-	for _, m := range model.NetworkCounters {
-		s.Unset(m)
-	}
-	if inHost {
-		return
-	}
-	from := &e.network.all
-	if e.network.hardware.inUse() {
-		from = &e.network.hardware
-	} else if e.network.renamed.inUse() {
-		from = &e.network.renamed
-	}
-	for _, direction := range [...]struct {
-		sum
-		metric model.Metric
-		path   string
-	}{
-		{from.rx, model.NetworkRx, "network.interfaces[].rxBytes"},
-		{from.tx, model.NetworkTx, "network.interfaces[].txBytes"},
-		{from.rxErrors, model.NetworkRxErrors, "network.interfaces[].rxErrors"},
-		{from.txErrors, model.NetworkTxErrors, "network.interfaces[].txErrors"},
-	} {
-		switch {
-		case direction.invalid:
-			d.flaw("%s is not an unsigned integer", direction.path)
-		case direction.present:
-			s.Set(direction.metric, direction.value)
+	var names []string
+	for _, nic := range node.Interfaces {
+		if isDistinctive(nic) && len(names) < maxNodeInterfaces {
+			names = append(names, nic.Name)
 		}
 	}
+	return names
+}
+
+// usesHostNetwork reports whether a pod has most of the node's distinctive interfaces. A majority
+// suffices, because interfaces come and go between two measurements. If the node has only eth0, a pod
+// in the host network is indistinguishable from a pod that causes nearly all of the node's traffic.
+func usesHostNetwork(pod *stats.NetworkStats, nodeInterfaces []string) bool {
+	shared := 0
+	for _, nic := range pod.Interfaces {
+		if isDistinctive(nic) && slices.Contains(nodeInterfaces, nic.Name) {
+			shared++
+		}
+	}
+	return shared > len(nodeInterfaces)/2
 }

@@ -20,8 +20,8 @@ func TestInterfaceNames(t *testing.T) {
 	type kind struct{ hardware, software bool }
 	for names, want := range map[string]kind{hardware: {hardware: true}, software: {software: true}, neither: {}} {
 		for name := range strings.FieldsSeq(names) {
-			got := kind{hardware: isHardware([]byte(name))}
-			got.software = !got.hardware && isSoftware([]byte(name))
+			got := kind{hardware: isHardware(name)}
+			got.software = !got.hardware && isSoftware(name)
 			if got != want {
 				t.Errorf("%s: %+v, want %+v", name, got, want)
 			}

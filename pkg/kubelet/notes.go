@@ -1,8 +1,11 @@
 package kubelet
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
+	"time"
 )
 
 const (
@@ -19,6 +22,15 @@ type notes struct {
 	more  int // notes beyond the last line
 }
 
+// add records a problem. It formats nothing once the list is full.
+func (n *notes) add(where place, format string, args ...any) {
+	if len(n.lines) == maxNotes-1 {
+		n.more++
+		return
+	}
+	n.lines = append(n.lines, where.String()+": "+fmt.Sprintf(format, args...))
+}
+
 // list returns the notes, the last of which counts those left out.
 func (n *notes) list() []string {
 	if n.more > 0 {
@@ -27,80 +39,54 @@ func (n *notes) list() []string {
 	return n.lines
 }
 
-// A flaw is a note whose place is not known yet, because names may come last in an object.
-type flaw struct {
-	container string // "": the node or the pod itself
-	text      string
-}
-
-// flaw records a problem with the current entity. It formats nothing once the list is full.
-func (d *decoder) flaw(format string, args ...any) {
-	switch {
-	case d.mute:
-	case len(d.notes.lines)+len(d.flaws) >= maxNotes:
-		d.notes.more++
-	default:
-		d.flaws = append(d.flaws, flaw{text: fmt.Sprintf(format, args...)})
-	}
-}
-
-// wrongType records that the next value has the wrong type. Only that field is lost.
-func (d *decoder) wrongType(path string) {
-	label := "number"
-	switch d.scan.peek() {
-	case '{':
-		label = "object"
-	case '[':
-		label = "list"
-	case '"':
-		label = "string"
-	case 't', 'f':
-		label = "bool"
-	}
-	d.flaw("%s is a JSON %s", path, label)
-}
-
-// flushFlaws converts the pending flaws into notes about the given place.
-func (d *decoder) flushFlaws(where place) {
-	for _, f := range d.flaws {
-		where.container = f.container
-		if len(d.notes.lines) < maxNotes-1 {
-			d.notes.lines = append(d.notes.lines, where.String()+": "+f.text)
-		} else {
-			d.notes.more++
-		}
-	}
-	d.flaws = d.flaws[:0]
-}
-
 // A place is the subject of a note, such as a container or the node. It is formatted only if needed.
 type place struct {
-	namespace, pod []byte // both empty: the node
+	namespace, pod string // both empty: the node
 	container      string
 	whole          bool // the document
+}
+
+// placeOfPod returns the place of a pod, or the document if the pod has no name.
+func placeOfPod(namespace, name string) place {
+	return place{namespace: namespace, pod: name, whole: namespace == "" && name == ""}
 }
 
 func (p place) String() string {
 	switch {
 	case p.whole:
 		return "document"
-	case len(p.pod) == 0 && len(p.namespace) == 0:
+	case p.pod == "" && p.namespace == "":
 		return "node"
 	case p.container == "":
 		return "pod " + sanitize(p.namespace) + "/" + sanitize(p.pod)
 	}
-	return "pod " + sanitize(p.namespace) + "/" + sanitize(p.pod) + " container " + sanitize([]byte(p.container))
+	return "pod " + sanitize(p.namespace) + "/" + sanitize(p.pod) + " container " + sanitize(p.container)
+}
+
+// describeInvalid describes the error of decoding a part. The error's own text may quote a value of any length.
+func describeInvalid(err error) string {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if wrong.Field == "" {
+			return "it is a JSON " + sanitize(wrong.Value)
+		}
+		return wrong.Field + " is a JSON " + sanitize(wrong.Value)
+	}
+	if wrong, ok := errors.AsType[*time.ParseError](err); ok {
+		return sanitize(wrong.Value) + " is not a valid time"
+	}
+	return err.Error()
 }
 
 // sanitize prepares untrusted text for a log line. It truncates the text, and quotes it if it has
 // special characters.
-func sanitize(text []byte) string {
-	s, cut := string(text[:min(len(text), maxNoteText)]), ""
+func sanitize(text string) string {
+	cut := ""
 	if len(text) > maxNoteText {
-		s, cut = strings.ToValidUTF8(s, ""), "…"
+		text = strings.ToValidUTF8(text[:maxNoteText], "")
+		cut = "…"
 	}
-	if quoted := fmt.Sprintf("%q", s); quoted != `"`+s+`"` || s == "" {
+	if quoted := fmt.Sprintf("%q", text); quoted != `"`+text+`"` || text == "" {
 		return quoted + cut
 	}
-	return s + cut
+	return text + cut
 }

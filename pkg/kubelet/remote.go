@@ -54,7 +54,7 @@ func NewRemote(cfg Config, token TokenSource) (*Client, error) {
 func newRemote(cfg Config, token TokenSource, serviceAccountDir string) (*Client, error) {
 	isName := len(cfg.Address) <= maxHostName && hostName.MatchString(cfg.Address)
 	if ip, err := netip.ParseAddr(cfg.Address); !isName && (err != nil || ip.Zone() != "") {
-		return nil, fmt.Errorf("the kubelet's address %s is neither an IP address nor a DNS name", sanitize([]byte(cfg.Address)))
+		return nil, fmt.Errorf("the kubelet's address %s is neither an IP address nor a DNS name", sanitize(cfg.Address))
 	}
 	if cfg.Port < 1 || cfg.Port > 65535 {
 		return nil, fmt.Errorf("the kubelet's port %d is not between 1 and 65535", cfg.Port)

@@ -36,7 +36,7 @@ Contents of the ring:   curl http://127.0.0.1:9811/debug/ring`
 
 func main() {
 	cfg, version := &app.Config{}, cli.Version(version)
-	c := cli.Command{Name: "rollcall-agent", About: about, Version: version, Config: cfg,
+	c := cli.Command{Name: "rollcall-agent", About: about, Version: version, Config: cfg, FlagGroups: app.FlagGroups(),
 		Subcommands: []cli.Command{app.Prepare()},
 		Run: func(ctx context.Context, log *slog.Logger) error {
 			app.TuneRuntime(log)

@@ -38,7 +38,7 @@ Missing agents:          curl http://127.0.0.1:9811/debug/roster`
 
 func main() {
 	cfg, version := &app.Config{Cluster: new(cluster.Config)}, cli.Version(version)
-	c := cli.Command{Name: "rollcall-aggregator", About: about, Version: version, Config: cfg,
+	c := cli.Command{Name: "rollcall-aggregator", About: about, Version: version, Config: cfg, FlagGroups: app.FlagGroups(),
 		Subcommands: []cli.Command{cluster.RotateGossipKey(version), app.ForwardDashboard(version), check.Command(), notify.Command()},
 		Run: func(ctx context.Context, log *slog.Logger) error {
 			cfg.TuneRuntime(log)

@@ -78,7 +78,7 @@ func (s *Sender) data() any {
 		p.Problems = append(p.Problems, fmt.Sprintf("Nothing is sent: %s. Correct this and restart the agents.", p.Error))
 	}
 	if unknown := s.cfg.Unknown(); len(unknown) > 0 {
-		p.Problems = append(p.Problems, fmt.Sprintf("Unknown environment variables are ignored: %s. The agent's --help lists the known ones.", strings.Join(unknown, ", ")))
+		p.Problems = append(p.Problems, fmt.Sprintf("Unknown environment variables are ignored: %s. The agent's --help-all lists the known ones.", strings.Join(unknown, ", ")))
 	}
 	p.Sources = map[labelled.Source]remotewrite.Progress{}
 	for _, source := range slices.Sorted(maps.Keys(s.followers)) {

@@ -47,6 +47,9 @@ type Command struct {
 	// info.
 	LogLevel string
 	Config   Config
+	// FlagGroups are the sections of the help, the most useful first. Without
+	// groups, --help lists all flags.
+	FlagGroups []FlagGroup
 	// Run does the work until ctx ends.
 	Run func(ctx context.Context, log *slog.Logger) error
 	// A subcommand runs instead of the command if the first argument is its
@@ -82,15 +85,16 @@ func (c *Command) Exec(ctx context.Context, args []string, stdout, stderr io.Wri
 	level := fs.String("log-level", cmp.Or(c.LogLevel, "info"), "minimum log level: debug, info, warn or error")
 	format := fs.String("log-format", "text", "log format: text or json")
 	version := fs.Bool("version", false, "print the version and exit")
+	helpAll := fs.Bool("help-all", false, "print the help with all flags and exit")
+	fs.Lookup("help-all").Hidden = len(c.FlagGroups) == 0
 
 	usage := func(err error) int {
 		fmt.Fprintf(stderr, "%s: %s; see %s --help\n", c.Name, oneLine(err), c.Name)
 		return exitUsage
 	}
 	switch err := fs.Parse(args); {
-	case errors.Is(err, pflag.ErrHelp):
-		fs.VisitAll(func(f *pflag.Flag) { f.DefValue = Redact(f.DefValue) }) // defaults come from the environment
-		fmt.Fprintf(stdout, "%s\n%s\nFlags:\n%s", strings.TrimSpace(c.About), c.commands(), fs.FlagUsagesWrapped(100))
+	case *helpAll || errors.Is(err, pflag.ErrHelp):
+		fmt.Fprint(stdout, c.help(fs, *helpAll))
 		return exitOK
 	case err != nil:
 		return usage(err)
@@ -112,19 +116,6 @@ func (c *Command) Exec(ctx context.Context, args []string, stdout, stderr io.Wri
 		return exitFailed
 	}
 	return exitOK
-}
-
-// commands lists the subcommands for --help, each with the first line of About.
-func (c *Command) commands() string {
-	var b strings.Builder
-	for i, sub := range c.Subcommands {
-		if i == 0 {
-			b.WriteString("\nCommands, each with its own --help:\n")
-		}
-		first, _, _ := strings.Cut(strings.TrimSpace(sub.About), "\n")
-		fmt.Fprintf(&b, "  %-18s %s\n", sub.Name, first)
-	}
-	return b.String()
 }
 
 // oneLine joins the lines of joined errors.

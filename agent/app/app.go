@@ -224,7 +224,7 @@ func (a *Agent) servers() []obs.Server {
 				a.holder.Handler(debug)),
 			IdleTimeout: peerIdleTimeout, ReadHeaderTimeout: peerHeaderTimeout, WriteTimeout: peerWriteTimeout,
 		},
-		{Name: "local", Listener: a.listeners[1], Handler: a.localHandler(debug)},
+		{Name: "local", Listener: a.listeners[1], Handler: obs.CheckHost(a.localHandler(debug), obs.UseLocalhost)},
 		{Name: "metrics", Listener: a.listeners[2], Handler: a.metricsHandler(), GRPC: true},
 	}
 }

@@ -34,6 +34,9 @@ const (
 	fromRoster     = "roster"
 )
 
+// checkHostRemedy ends the response to a request that --check-host refuses.
+const checkHostRemedy = obs.UseLocalhost + "; behind a sidecar proxy, set --check-host=false (Helm value aggregator.checkHost)"
+
 // A Config holds all settings of an aggregator. See [Config.AddFlags] for the defaults.
 type Config struct {
 	// Name identifies the aggregator. In Kubernetes it is the pod's name.
@@ -53,6 +56,9 @@ type Config struct {
 	Expected, ExpectedFile string
 	// The listen addresses have the form "host:port". DebugListen must be a loopback address.
 	Listen, DebugListen, MetricsListen string
+	// CheckHost protects Listen with [obs.CheckHost]. That also refuses the clients behind a sidecar, which
+	// connects from loopback.
+	CheckHost bool
 	// Identity names the certificate's files. If Authority is set, the Cluster's [Authority]
 	// provides the certificate instead.
 	Identity  identity.Files
@@ -100,6 +106,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.ExpectedFile, "expected-nodes-file", "", "file that lists the nodes that should respond, one per line, as kubectl get nodes -o name prints them, each optionally followed by an address; reloaded when it changes")
 
 	fs.StringVar(&c.Listen, "listen", ":8000", "address of /api/v1, /healthz and /readyz (plain HTTP); has no authentication; off if empty")
+	fs.BoolVar(&c.CheckHost, "check-host", false, "at --listen, refuse requests from loopback whose Host is neither localhost nor an IP address, so that websites cannot read a forwarded port; leave it off behind a sidecar proxy")
 	fs.StringVar(&c.DebugListen, "debug-listen", "127.0.0.1:9811", "loopback address of /debug")
 	fs.StringVar(&c.MetricsListen, "metrics-listen", ":9812", "address of /metrics")
 	timetext.DurationVar(fs, &c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none; at least 2m applies to a query of more than 26 hours of history")

@@ -6,7 +6,7 @@ import "github.com/rollcall-metrics/rollcall/pkg/process/cli"
 func FlagGroups() []cli.FlagGroup {
 	return []cli.FlagGroup{
 		{Title: "Common flags", Basic: true, Flags: []string{
-			"listen", "resource-metrics", "dashboard-window", "metric-resolution", "namespaces", "request-timeout",
+			"listen", "check-host", "resource-metrics", "dashboard-window", "metric-resolution", "namespaces", "request-timeout",
 		}},
 		{Title: "Joining the fleet", Basic: true, Flags: []string{"name", "join", "expected-nodes", "authority"}},
 		{Title: "Ports", Flags: []string{"debug-listen", "metrics-listen", "prometheus-compat-listen"}},

@@ -332,19 +332,24 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.api = nopush.Before(withAllProcessors(cfg.processors, a.api))
 	}
 	if apiPort != nil {
+		handler := a.withRelay(a.api, apiPort, plane, ready)
+		if cfg.CheckHost {
+			handler = obs.CheckHost(handler, checkHostRemedy)
+		}
 		a.servers = append(a.servers, obs.Server{
 			Name: "api", Listener: apiPort, WriteTimeout: cfg.Timeout + apiWrite, MaxHeaderBytes: dashboard.MaxHeaderBytes,
-			Handler: a.withRelay(a.api, apiPort, plane, ready),
+			Handler: handler,
 		})
 	}
 	if cfg.Standalone {
 		return nil
 	}
+	debugPages := debugHandler(site, withAllProcessors(cfg.processors, open), survey, debug.Pages{
+		Expected: agentNodes{members.expected, reader}, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
+		Fanout: func() any { return fan.Status() }, Snapshot: func() any { return newest.Status() },
+	})
 	a.servers = append(a.servers,
-		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(site, withAllProcessors(cfg.processors, open), survey, debug.Pages{
-			Expected: agentNodes{members.expected, reader}, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
-			Fanout: func() any { return fan.Status() }, Snapshot: func() any { return newest.Status() },
-		})},
+		obs.Server{Name: "debug", Listener: debugPort, Handler: obs.CheckHost(debugPages, obs.UseLocalhost)},
 		obs.Server{Name: "metrics", Listener: metricsPort, Handler: metricsHandler(reg, services.Metrics, ready, log)},
 	)
 	compat := promcompat.NewServer(all, cfg.Resolution, cfg.Timeout, ready.Ready())

@@ -46,7 +46,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 		cfg: app.Config{
 			Name: name, Resolution: f.cfg.Resolution, Timeout: 5 * time.Second, ExpectedFile: f.expectedFile,
 			Listen:      netip.AddrPortFrom(f.cfg.Listen.Addr(), f.cfg.Listen.Port()+uint16(i)).String(),
-			DebugListen: at(addr, 9811), MetricsListen: at(addr, 9812),
+			DebugListen: at(addr, 9811), MetricsListen: at(addr, 9812), CheckHost: f.cfg.CheckHost,
 			Cluster: cluster{f, at(addr, tenantsPort), new(atomic.Bool)}, Compat: promcompat.Config{Listen: at(addr, compatPort)}, SQL: f.cfg.Database,
 			Identity: files, Placement: placement.Config{Copies: f.cfg.Copies},
 			Roster: roster.Config{
@@ -91,6 +91,9 @@ func (a *aggregator) arguments() []string {
 		"--cluster-label", c.Roster.Label, "--gossip-key-file", c.Roster.KeyFile,
 		"--tls-cert-file", c.Identity.Cert, "--tls-key-file", c.Identity.Key, "--tls-ca-file", c.Identity.CA,
 		"--expected-nodes-file", c.ExpectedFile,
+	}
+	if c.CheckHost {
+		args = append(args, "--check-host")
 	}
 	if n := c.Placement.Copies; n > 0 {
 		args = append(args, "--copies", strconv.Itoa(n))

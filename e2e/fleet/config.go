@@ -56,6 +56,8 @@ type Config struct {
 	// Listen is where the first aggregator serves; the next ones take the
 	// ports after it. Admin is where faults are ordered.
 	Listen, Admin netip.AddrPort
+	// CheckHost is the aggregators' --check-host.
+	CheckHost bool
 	// Data is the folder of rings and certificates; "" is a temporary one.
 	Data string
 	Seed int64
@@ -88,6 +90,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.Retention, "retention", 24*time.Hour, "retention of the real agents, at least 24h; a story has its own")
 	timetext.DurationVar(fs, &c.Backfill, "backfill", 0, "history to replay before going live")
 	fs.TextVar(&c.Listen, "listen", netip.MustParseAddrPort("127.0.0.1:8000"), "address of the first aggregator's API; the others take the next ports")
+	fs.BoolVar(&c.CheckHost, "check-host", true, "at --listen, refuse requests whose Host is neither localhost nor an IP address")
 	fs.TextVar(&c.Admin, "admin", netip.MustParseAddrPort("127.0.0.1:8090"), "address of the admin API: faults and truth")
 	fs.StringVar(&c.Data, "data", "", "folder for history and certificates, kept; a temporary one if empty")
 	fs.Int64Var(&c.Seed, "seed", 1, "same seed, same fleet")

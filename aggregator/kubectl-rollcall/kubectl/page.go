@@ -10,7 +10,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,15 +80,7 @@ func (c *connection) contextName() string {
 
 // serveLocally serves a browser on this machine until ctx ends.
 func serveLocally(ctx context.Context, listener net.Listener, next http.Handler) error {
-	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Accept only the names of this machine, at any port, which ssh may forward.
-		// A website could point its own name here to read the responses (DNS rebinding).
-		if host := (&url.URL{Host: r.Host}).Hostname(); !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {
-			http.Error(w, "open http://"+listener.Addr().String()+"/", http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+	handler := obs.CheckHost(next, "open http://"+listener.Addr().String()+"/")
 	return obs.Serve(ctx, slog.New(slog.DiscardHandler), obs.Server{
 		Name: "page", Listener: listener, Handler: handler,
 		ReadHeaderTimeout: timeout, Grace: time.Second, MaxHeaderBytes: http.DefaultMaxHeaderBytes,

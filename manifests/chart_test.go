@@ -120,6 +120,7 @@ var switches = map[string]string{
 	"no-node-proc":         "sources: {proc: false}",
 	"node-host":            "sources: {host: true}",
 	"kubelet-metrics":      "sources: {kubeletMetrics: true}",
+	"check-host":           "aggregator: {checkHost: true}",
 	"loopback":             "aggregator: {loopback: true}",
 	"alerts":               "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules}",
 
@@ -214,6 +215,7 @@ agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
   replicas: 3
+  checkHost: true
   image: {repository: aggregator, digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}
   resources: {requests: {cpu: 200m}, limits: {memory: 2Gi}}
   priorityClassName: important

@@ -43,9 +43,9 @@ func TestDashboardRecipeHasNothingElse_Slow(t *testing.T) {
 	all := parse(t, out)
 	for workload, want := range map[string]string{
 		agents:      "",
-		aggregators: "--record-states=false --resource-metrics",
+		aggregators: "--record-states=false --resource-metrics --check-host",
 	} {
-		got := flagsWith(all[workload], "--record-states", "--resource-metrics", "--sources", "--copies", "--scrape", "--alert")
+		got := flagsWith(all[workload], "--record-states", "--resource-metrics", "--sources", "--copies", "--scrape", "--alert", "--check-host")
 		if got != want {
 			t.Errorf("%s has %q, want %q", workload, got, want)
 		}

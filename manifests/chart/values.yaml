@@ -202,6 +202,10 @@ aggregator: &aggregator
   # reaches it. With metricsApi, other clients use port 8443; see docs/security.md.
   loopback: false
 
+  # Keep websites from reading port 8000 while kubectl port-forward runs. Leave it off if aggregators
+  # have a sidecar proxy, as in a service mesh. See docs/security.md.
+  checkHost: false
+
   # Run in the node's network, for an API server that cannot reach pods. This implies
   # loopback. See docs/platforms.md.
   hostNetwork: false

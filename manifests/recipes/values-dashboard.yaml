@@ -10,6 +10,10 @@ metricsApi:
 dashboard:
   enabled: true
 
+# Websites cannot read a forwarded port 8000. Turn this off if aggregators have a sidecar proxy.
+aggregator:
+  checkHost: true
+
 # No events or workloads are recorded, and agents read only the kubelet's summary.
 states:
   enabled: false

@@ -165,6 +165,9 @@ spec:
         {{- if .Values.kubelet.insecureTLS }}
         - --kubelet-insecure-tls
         {{- end }}
+        {{- if .Values.aggregator.checkHost }}
+        - --check-host
+        {{- end }}
         {{- if .Values.aggregator.loopback }}
         - --listen=127.0.0.1:8000
         {{- end }}

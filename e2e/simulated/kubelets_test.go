@@ -129,6 +129,7 @@ func TestKubeletsBodies(t *testing.T) {
 		}
 	}
 	const tooOld = "none: node node-1: stale (kubelet …"
+	const podSkipped = "none: the kubelet of node node-1 has not measured it yet"
 	for name, c := range map[string]struct {
 		answer        answer
 		soon, minutes string
@@ -154,10 +155,11 @@ func TestKubeletsBodies(t *testing.T) {
 		}, "app 100m 64Mi @90 10s", "app 100m 64Mi @140 20s"},
 		"fields that nobody knows":   {replaced(`"workingSetBytes"`, `"x":[{"y":1e99}],"workingSetBytes"`), "app 100m 64Mi @90 10s", "app 100m 64Mi @140 20s"},
 		"no node":                    {replaced(`"node":{`, `"nodes":{`), "app 100m 64Mi @80 20s", tooOld},
-		"memory below 0":             {replaced(`"workingSetBytes":67108864`, `"workingSetBytes":-4096`), "none: container app: the kubelet does not say how much memory it uses", "none: container app: the kubelet does not say how much memory it uses"},
+		"memory below 0":             {replaced(`"workingSetBytes":67108864`, `"workingSetBytes":-4096`), podSkipped, podSkipped},
 		"memory that has underflown": {replaced(`"workingSetBytes":67108864`, `"workingSetBytes":18446744073709547520`), "none: container app: the kubelet does not say how much memory it uses", "none: container app: the kubelet does not say how much memory it uses"},
 		"cpu that cannot be":         {replaced(`"usageNanoCores":100000000`, `"usageNanoCores":18446744073709551615`), "app 100m 64Mi @90 10s", "app 100m 64Mi @140 20s"},
-		"times that are none":        {replaced(`"time":"2000`, `"time":"yesterday 2000`), "none: container app: the kubelet does not report when it was measured", "none: container app: the kubelet does not report when it was measured"},
+		"times that are none":        {replaced(`"time":"2000`, `"time":"yesterday 2000`), podSkipped, podSkipped},
+		"times before 1970":          {replaced(`"time":"2000`, `"time":"1960`), "none: container app: the kubelet does not report when it was measured", "none: container app: the kubelet does not report when it was measured"},
 		"no startTime":               {replaced(`"startTime":"2000-01-01T00:00:00Z"`, `"startTime":null`), "app 100m 64Mi @90 10s", "app 100m 64Mi @140 20s"},
 		"pod twice":                  {replaced(`"pods":[`, `"pods":[{"podRef":{"name":"cart","namespace":"shop","uid":"1"},"startTime":"1999-01-01T00:00:00Z","containers":[]},`), "app 100m 64Mi @90 10s", "app 100m 64Mi @140 20s"},
 		"container twice": {replaced(`"containers":[`, `"containers":[{"name":"app","startTime":"1999-01-01T00:00:00Z","cpu":{"time":"2000-01-01T00:01:00Z","usageNanoCores":1},"memory":{"time":"2000-01-01T00:01:00Z","workingSetBytes":1}},`),

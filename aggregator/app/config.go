@@ -110,7 +110,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.DebugListen, "debug-listen", "127.0.0.1:9811", "loopback address of /debug")
 	fs.StringVar(&c.MetricsListen, "metrics-listen", ":9812", "address of /metrics")
 	timetext.DurationVar(fs, &c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none; at least 2m applies to a query of more than 26 hours of history")
-	timetext.DurationVar(fs, &c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress")
+	timetext.DurationVar(fs, &c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress; a query with a long timeout allows more")
 	fs.IntVar(&c.Fanout.InFlight, "in-flight", 256, "maximum number of nodes that one query contacts at a time")
 	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes; for a query of more than 26 hours of history, per day; eight times as much for scraped series")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")

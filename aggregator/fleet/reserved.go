@@ -110,6 +110,7 @@ func (r *Reserved) Select(ctx context.Context, nodePeriods []NodePeriod, s Strea
 	known, all, left := r.topology(), make([]nodeQuery, len(nodePeriods)), slices.Clone(nodePeriods)
 	for i, t := range nodePeriods {
 		all[i] = known.nodeQuery(t)
+		all[i].urgent = true
 	}
 	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
 		t, q, state := &left[i], s.Query, &all[i]

@@ -27,6 +27,7 @@ type nodeQuery struct {
 	period   period.Period
 	replicas replicas.Node
 	probe    string // see [NodePeriod]
+	urgent   bool   // the requests do not wait for the connections of clients' queries
 	// unkept is the time without samples because the node had no agent; see [Direct].
 	unkept period.Set
 	direct Direct // may be nil
@@ -168,7 +169,7 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFun
 			r.ahead = ahead
 		}
 	}
-	readPlan := agents.ReadPlan{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: batch.Contains(ctx)}
+	readPlan := agents.ReadPlan{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: r.urgent || batch.Contains(ctx)}
 	err := attempt(ctx, i, f.Via(readPlan), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)

@@ -23,9 +23,9 @@ type lane int
 const (
 	longLane   lane = iota // operations on more than [wire.LongSeconds] of history
 	mediumLane             // those on more than [wire.MediumSeconds]
-	shortLane              // other operations, probes, orders and changes
-	urgentLane             // rules
-	newestLane             // the newest values
+	shortLane              // other operations, orders and changes
+	urgentLane             // rules, and the Dashboard
+	newestLane             // the newest values, and probes
 	lanes
 )
 

@@ -107,17 +107,17 @@ func TestBinned(t *testing.T) {
 func TestProbe(t *testing.T) {
 	f := newFleet(t)
 	f.serve(f.agentTLS(node), func(w http.ResponseWriter, r *http.Request) {
-		q, err := wire.ParseQuery(r.URL.Query())
-		if now := time.Now().Unix(); err != nil || q.Pods || q.To > now || q.To < now-60 || q.To-q.From != 60 {
-			t.Errorf("asked %+v, %v", q, err)
+		q, err := wire.ParseLatest(r.URL.Query())
+		if err != nil || r.URL.Path != wire.LatestPath || q.To > time.Now().Unix() || q.Since != q.To {
+			t.Errorf("requested %s, want the newest scrape without older pods: %v", r.URL, err)
 		}
-		frames(node, "x")(w, r)
+		_ = begin(w, node, "x").End(true, nil)
 	})
 	c := f.client(Config{})
 	if err := c.Probe(t.Context(), node); err != nil {
 		t.Error(err)
 	}
-	f.serve(f.agentTLS(node), frames("node-2", "x"))
+	f.serve(f.agentTLS(node), func(w http.ResponseWriter, _ *http.Request) { _ = begin(w, "node-2", "x").End(true, nil) })
 	if err := c.Probe(t.Context(), node); Outcome(err) != coverage.Unauthorized {
 		t.Errorf("another's answer: %v", err)
 	}

@@ -39,7 +39,7 @@ type ReadPlan struct {
 	// its data is used. If Check returns an error, the operation fails with it. Older agents
 	// list no periods.
 	Check func(agent string, stored period.Set) error
-	// Urgent is set for the requests of rules. Unless they read hours, they need not wait for the requests of other queries.
+	// Urgent is set for the requests of rules and of the Dashboard. Unless they read hours, they need not wait for the requests of other queries.
 	Urgent bool
 }
 

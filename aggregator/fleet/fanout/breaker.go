@@ -28,6 +28,8 @@ type breaker struct {
 	until   time.Time          // end of the open period
 	proven  bool               // half open
 	who     agents.Incarnation // the agent process that failed
+	// patience is the longest [Query.patience] with which the node has failed.
+	patience time.Duration
 }
 
 // fail opens the breaker after a failure of who. Failures while it is open do not extend
@@ -44,6 +46,10 @@ func (b *breaker) fail(who agents.Incarnation, now time.Time) {
 	b.until = now.Add(b.backoff/2 + rand.N(b.backoff/2+1))
 	b.proven = false
 }
+
+// stops reports whether the breaker applies to a query with some patience. A clearly more patient query may
+// succeed where the others have failed, so it gets one attempt.
+func (b *breaker) stops(patience time.Duration) bool { return patience <= b.patience+b.patience/4 }
 
 // prove makes the breaker half open, unless it has closed meanwhile.
 func (b *breaker) prove() { b.proven = b.backoff > 0 }

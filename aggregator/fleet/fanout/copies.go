@@ -35,7 +35,7 @@ func (a *execution) planCopies() {
 			h = &holder{turns: make(chan struct{}, perHolder)}
 			a.holders[a.nodes[i]] = h
 			if len(a.nodes) > 1 {
-				h.down.Store(a.fanout.history.unreachable(a.nodes[i], a.began))
+				h.down.Store(a.fanout.history.unreachable(a.query, a.nodes[i], a.began))
 			}
 		}
 		a.plan.ready = append(a.plan.ready, i)
@@ -59,13 +59,18 @@ func (a *execution) visitCopy(ctx context.Context, i int) {
 	}
 }
 
-// unreachable returns the result for an agent whose breaker is open, and otherwise nil.
-func (h *history) unreachable(agent string, now time.Time) *Result {
+// unreachable returns the result for an agent whose breaker is open for a query, and otherwise nil.
+func (h *history) unreachable(q *Query, agent string, now time.Time) *Result {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.nodes[agent]
-	if r == nil || r.state(now) != open || r.who != h.incarnation(agent) {
+	if r == nil {
 		return nil
 	}
-	return new(r.skipped(now))
+	b := &r.breakers[q.priority]
+	isOpen := b.state(now) == open && b.who == h.incarnation(agent)
+	if !isOpen || !b.stops(q.patience) {
+		return nil
+	}
+	return new(r.skipped(q.priority, now))
 }

@@ -36,7 +36,7 @@ type execution struct {
 // run queries the nodes with bounded concurrency, until all are done or ctx ends.
 func (a *execution) run(ctx context.Context) {
 	f := a.fanout
-	a.plan = f.history.plan(a.nodes[:a.own], a.results, a.began)
+	a.plan = f.history.plan(a.query, a.nodes[:a.own], a.results, a.began)
 	a.planCopies()
 	probes := make(chan probe, len(a.plan.due))
 	for _, i := range a.plan.due {
@@ -60,7 +60,7 @@ func (a *execution) run(ctx context.Context) {
 	}
 	places := min(f.places, len(a.plan.ready))
 	first := places
-	if a.query.gentle {
+	if a.query.isGentle() {
 		first = min(places, gentlePlaces)
 	}
 	for range first {
@@ -85,7 +85,7 @@ func (a *execution) run(ctx context.Context) {
 	}
 	workers.Wait()
 	now := time.Now()
-	f.metrics.add(a.results[:a.own], f.history.add(a.plan, a.nodes, a.results, now), now.Sub(a.began))
+	f.metrics.add(a.results[:a.own], f.history.add(a.query, a.plan, a.nodes, a.results, now), now.Sub(a.began))
 }
 
 // probe is the result of probing node i.

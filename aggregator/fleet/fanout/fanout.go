@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,10 @@ const (
 	// milliseconds, or hundreds of them on a starved node. Three timeouts in a row fit in a
 	// query's usual 5 s.
 	DefaultNodeTimeout = 1500 * time.Millisecond
+	// A client's query adds 1/patiencePart of its timeout beyond usualTimeout to the node timeout. By default, that
+	// gives a node 7 s of a minute.
+	usualTimeout = 5 * time.Second
+	patiencePart = 10
 	// DefaultQueryBudget limits the bytes of all responses to one query. 15 min of a node
 	// with 30 pods take 44 KB, so it allows that range for 5000 such nodes. Longer ranges
 	// need a step.
@@ -36,8 +41,8 @@ const (
 	// GOMEMLIMIT, because connections, the snapshot and garbage need the rest.
 	DefaultProcessBudget = 2 * DefaultQueryBudget
 	memoryPart           = 4
-	// Queries to many nodes leave 1/reservePart of the process budget to queries to few nodes
-	// and to the snapshot. These need little memory and are never refused.
+	// Clients' queries to many nodes leave 1/reservePart of the process budget to queries to few nodes, which need
+	// little memory and are never refused. Queries of a [Reserved] may exceed the budget by half as much.
 	reservePart = 4
 )
 
@@ -65,6 +70,7 @@ type Config struct {
 	// NodeTimeout is how long a node may make no progress; 0 means DefaultNodeTimeout. Until
 	// the first progress it counts from the start of the query, so that unresponsive nodes that
 	// are contacted late do not delay it. Every node still gets at least two thirds of it.
+	// A client's query with a long timeout extends it.
 	NodeTimeout time.Duration
 	// QueryBudget limits the bytes of all responses to one query, and those of an
 	// [budget.Account]; 0 means DefaultQueryBudget. ProcessBudget limits the bytes of all queries
@@ -160,6 +166,7 @@ func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeo
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	q.shares = q.account == nil
+	q.patience += max(0, timeout-usualTimeout) / patiencePart
 	if nodes <= f.fewNodes {
 		return q, nil
 	}
@@ -186,14 +193,15 @@ func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int
 
 // Do runs a background query, which is never refused. It starts with low concurrency, so
 // that other queries go first, and raises it over time. Progress does not extend the node
-// timeout.
+// timeout. Neither the failures nor the responses of other queries keep it from querying a node.
 func (f *Fanout) Do(ctx context.Context, nodes []string, timeout time.Duration, request RequestFunc) []Result {
 	q := f.newQuery(timeout)
-	q.gentle = true
+	q.priority = snapshotPriority
+	q.maxBytes = math.MaxInt64 // The budget of one query still applies.
 	defer q.End()
 	return q.Do(ctx, nodes, request)
 }
 
 func (f *Fanout) newQuery(timeout time.Duration) *Query {
-	return &Query{fanout: f, deadline: time.Now().Add(timeout), maxBytes: f.processBudget}
+	return &Query{fanout: f, deadline: time.Now().Add(timeout), maxBytes: f.processBudget, patience: f.nodeTimeout}
 }

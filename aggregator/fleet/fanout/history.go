@@ -10,11 +10,11 @@ import (
 )
 
 // forgetAfter is how long a node's record is kept after its last query. Only expected
-// nodes are queried, which bounds the memory: 250 bytes per node, or 500 if it ever
+// nodes are queried, which bounds the memory: 500 bytes per node, or 750 if it ever
 // failed.
 const forgetAfter = time.Hour
 
-// history holds the last result and the breaker of each node. It is safe for concurrent
+// history holds the last result and the breakers of each node. It is safe for concurrent
 // use.
 type history struct {
 	incarnation func(node string) agents.Incarnation
@@ -28,7 +28,8 @@ type history struct {
 
 // A record is the last result that was attributable to a node.
 type record struct {
-	breaker
+	// breakers has a breaker for each priority. If any is not closed, neither is the first.
+	breakers [priorities]breaker
 	outcome  coverage.Outcome // "" if there is none yet
 	at       time.Time
 	latency  time.Duration
@@ -57,7 +58,7 @@ type plan struct {
 
 // plan returns the plan of a query, and fills in the results of the nodes that it skips. A
 // query to a single node never skips it.
-func (h *history) plan(nodes []string, results []Result, now time.Time) plan {
+func (h *history) plan(q *Query, nodes []string, results []Result, now time.Time) plan {
 	p := plan{records: make([]*record, len(nodes)), ready: make([]int, 0, len(nodes))}
 	var unknown, failed []int
 	h.mu.Lock()
@@ -69,14 +70,16 @@ func (h *history) plan(nodes []string, results []Result, now time.Time) plan {
 			h.nodes[node] = r
 		}
 		p.records[i] = r
-		if r.state(now) != closed && r.who != h.incarnation(node) {
+		b := &r.breakers[q.priority]
+		if b.state(now) != closed && b.who != h.incarnation(node) {
 			r.close() // the failed agent has been replaced
 		}
-		switch s := r.state(now); {
-		case s == due && len(nodes) > 1:
+		maySkip := len(nodes) > 1 && b.stops(q.patience)
+		switch s := b.state(now); {
+		case s == due && maySkip:
 			p.due = append(p.due, i)
-		case s == open && len(nodes) > 1:
-			results[i] = r.skipped(now)
+		case s == open && maySkip:
+			results[i] = r.skipped(q.priority, now)
 		case r.outcome == coverage.OK:
 			p.ready = append(p.ready, i)
 		case r.outcome == "":
@@ -91,7 +94,7 @@ func (h *history) plan(nodes []string, results []Result, now time.Time) plan {
 
 // add records the results of a query. It fills in the results of nodes whose probes did
 // not succeed in time.
-func (h *history) add(p plan, nodes []string, results []Result, now time.Time) map[coverage.Outcome]int {
+func (h *history) add(q *Query, p plan, nodes []string, results []Result, now time.Time) map[coverage.Outcome]int {
 	outcomes := map[coverage.Outcome]int{}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,9 +102,10 @@ func (h *history) add(p plan, nodes []string, results []Result, now time.Time) m
 	for i, r := range p.records {
 		switch res := &results[i]; {
 		case res.Outcome == "":
-			*res = r.skipped(now)
+			*res = r.skipped(q.priority, now)
 		case res.own:
-			h.record(r, nodes[i], res, now)
+			r.store(res, now)
+			h.updateBreakers(q, r, nodes[i], res, now)
 		}
 		outcomes[results[i].Outcome]++
 	}
@@ -119,8 +123,8 @@ func (h *history) add(p plan, nodes []string, results []Result, now time.Time) m
 	return outcomes
 }
 
-// record stores a node's result and updates its breaker.
-func (h *history) record(r *record, node string, res *Result, now time.Time) {
+// store stores a node's result.
+func (r *record) store(res *Result, now time.Time) {
 	r.outcome, r.at, r.latency = res.Outcome, now, res.Elapsed
 	if res.Outcome == coverage.OK {
 		r.failures = 0
@@ -128,11 +132,23 @@ func (h *history) record(r *record, node string, res *Result, now time.Time) {
 		r.failures++
 		r.err, r.errAt = res.Reason(), now
 	}
+}
+
+// close closes all breakers of a node.
+func (r *record) close() { r.breakers = [priorities]breaker{} }
+
+// updateBreakers applies a node's result in a query to its breakers.
+func (h *history) updateBreakers(q *Query, r *record, node string, res *Result, now time.Time) {
 	switch responds, fails := classify(res.Outcome, res.Err); {
 	case responds:
 		r.close()
 	case fails:
-		r.fail(h.culprit(node, res.Err), now)
+		who := h.culprit(node, res.Err)
+		for p := range q.priority + 1 {
+			b := &r.breakers[p]
+			b.fail(who, now)
+			b.patience = max(b.patience, q.patience)
+		}
 	}
 }
 
@@ -144,19 +160,20 @@ func (h *history) culprit(node string, err error) agents.Incarnation {
 	return h.incarnation(node)
 }
 
-// broken returns the number of breakers that are not closed.
+// broken returns the number of nodes with a breaker that is not closed.
 func (h *history) broken() (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range h.nodes {
-		if r.backoff > 0 {
+		if r.breakers[clientPriority].backoff > 0 {
 			n++
 		}
 	}
 	return n
 }
 
-// probed records the result of a probe, and reports whether the node may be queried.
+// probed records the result of a probe, and reports whether the node may be queried. A probe opens no breaker
+// that is closed.
 func (h *history) probed(node string, err error, took time.Duration) bool {
 	now := time.Now()
 	h.mu.Lock()
@@ -168,10 +185,17 @@ func (h *history) probed(node string, err error, took time.Duration) bool {
 	res := Result{Outcome: agents.Outcome(err), Err: err, Elapsed: took}
 	switch responds, fails := classify(res.Outcome, res.Err); {
 	case fails:
-		h.record(r, node, &res, now)
+		r.store(&res, now)
+		for p := range r.breakers {
+			if b := &r.breakers[p]; b.state(now) != closed {
+				b.fail(h.culprit(node, err), now)
+			}
+		}
 		return false
 	case responds:
-		r.prove()
+		for p := range r.breakers {
+			r.breakers[p].prove()
+		}
 	default:
 		r.close() // the agent has left, which the query will report
 	}
@@ -179,11 +203,12 @@ func (h *history) probed(node string, err error, took time.Duration) bool {
 }
 
 // skipped returns the result of a node that was skipped because of its breaker.
-func (r *record) skipped(now time.Time) Result {
-	if s := r.state(now); s == closed || s == halfOpen {
+func (r *record) skipped(p priority, now time.Time) Result {
+	b := &r.breakers[p]
+	if s := b.state(now); s == closed || s == halfOpen {
 		return Result{Outcome: coverage.Timeout, Err: errLate}
 	}
 	return Result{Outcome: r.outcome, Err: &skippedError{
-		failures: r.failures, last: r.err, ago: now.Sub(r.errAt), in: r.until.Sub(now),
+		failures: r.failures, last: r.err, ago: now.Sub(r.errAt), in: b.until.Sub(now),
 	}}
 }

@@ -34,7 +34,9 @@ func TestProgress(t *testing.T) {
 				f, _ := newFanout(t, Config{}, new(nodes))
 				q := f.newQuery(timeout)
 				defer q.End()
-				q.gentle = tc.background
+				if tc.background {
+					q.priority = snapshotPriority
+				}
 				r := q.Do(t.Context(), names(1), func(ctx context.Context, _ int, reserve func(int) bool) error {
 					for range tc.seconds {
 						if _, err := after(time.Second, 0)(ctx, ""); err != nil {

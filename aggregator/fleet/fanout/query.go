@@ -42,13 +42,18 @@ type Query struct {
 	maxBytes  int64 // limit on the bytes of all queries when this one reserves more
 	// shares is set if the responses share [budget.Memory] with accounts. Those of the snapshot and
 	// of [Reserved] do not, so that no query can displace them.
-	shares bool
-	gentle bool // see [Fanout.Do]
+	shares   bool
+	priority priority
+	// patience is how long a node may make no progress.
+	patience time.Duration
 
 	bytes    atomic.Int64 // currently held by responses
 	answered atomic.Int64 // number of complete responses; kept is their size
 	kept     atomic.Int64
 }
+
+// isGentle reports whether q is a background query; see [Fanout.Do].
+func (q *Query) isGentle() bool { return q.priority == snapshotPriority }
 
 // A Result is the outcome of the request to one node.
 type Result struct {

@@ -44,18 +44,19 @@ func (a *execution) visit(ctx context.Context, i int) {
 	a.results[i] = r
 }
 
-// send sends the request to node i. The node must make its first progress within the node
-// timeout, counted from the start of the query, but it gets at least two thirds of that. It may
-// then take up to left, as long as it makes progress once per node timeout.
+// send sends the request to node i. The node must make its first progress within the query's
+// patience, counted from the start of the query, but it gets at least two thirds of that. It may
+// then take up to left, as long as it makes progress that often.
 func (a *execution) send(ctx context.Context, i int, now time.Time, left time.Duration) Result {
 	f := a.fanout
-	given := min(left, max(f.nodeTimeout-now.Sub(a.began), f.nodeTimeout*2/3))
-	if a.query.gentle {
+	patience := a.query.patience
+	given := min(left, max(patience-now.Sub(a.began), patience*2/3))
+	if a.query.isGentle() {
 		left = given // All clients of the snapshot wait for its slowest node.
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	dog := watch(ctx, given, f.nodeTimeout)
+	dog := watch(ctx, given, patience)
 	defer dog.stop()
 	var taken int64   // bytes
 	var refused error // set if a budget of the query or the process was exceeded
@@ -92,7 +93,7 @@ func (a *execution) send(ctx context.Context, i int, now time.Time, left time.Du
 		}
 		// A timeout is attributed to the node if it had at least half of the usual time, unless
 		// it was still making progress when the query ran out of time.
-		working := dog.progressed && !dog.stalled() && !a.query.gentle
+		working := dog.progressed && !dog.stalled() && !a.query.isGentle()
 		r.own = r.Outcome == coverage.Timeout && given >= f.nodeTimeout/2 && !working
 	}
 	_ = a.query.reserve(-taken)

@@ -25,7 +25,7 @@ func (f *Fanout) Reserve() *Reserved {
 }
 
 // Begin is like [Fanout.Begin], but a query to many nodes waits only for other queries of
-// r. It may also use half of the bytes that are set aside for queries to few nodes.
+// r. Neither the responses nor the failures of clients' queries keep it from querying a node.
 func (r *Reserved) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
 	return r.begin(ctx, nodes, timeout, timeout/2)
 }
@@ -44,8 +44,10 @@ func (r *Reserved) begin(ctx context.Context, nodes int, timeout, maxWait time.D
 	f := r.fanout
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
+	q.priority = reservedPriority
+	q.maxBytes += f.processBudget / reservePart / 2
 	if nodes <= f.fewNodes {
 		return q, nil
 	}
-	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, maxWait)
+	return f.begin(ctx, q, r.admission, q.maxBytes, nodes, maxWait)
 }

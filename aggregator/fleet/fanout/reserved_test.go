@@ -40,11 +40,11 @@ func TestReserved(t *testing.T) {
 		if waited := time.Since(refused); waited != 0 {
 			t.Errorf("waited for %v", waited)
 		}
-		if err := inside[0].reserve(100); err != nil {
+		if err := inside[0].reserve(300); err != nil {
 			t.Errorf("no bytes are left: %v", err)
 		}
 		if err := inside[1].reserve(1); err == nil {
-			t.Error("nothing is left for questions to few nodes")
+			t.Error("the responses of reserved queries have no limit")
 		}
 		// It is bounded itself.
 		var e *query.Error

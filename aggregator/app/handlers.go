@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/process/tune"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -38,8 +39,19 @@ func (r *routes) Handle(pattern string, h http.Handler) {
 func apiHandler(mux *http.ServeMux, page *web.Page, board *dashboard.Handler, ready *obs.Probes) http.Handler {
 	page.AddTo(mux, board)
 	mux.Handle("/", board) // a text for probes of the Dashboard's scraper
+	mux.Handle("/metrics", servedElsewhere("the aggregator's own metrics are at /metrics on port 9812 (--metrics-listen)"))
+	kubernetes := servedElsewhere("the API server serves metrics.k8s.io for Rollcall; try kubectl get --raw /apis/metrics.k8s.io/v1beta1/nodes")
+	mux.Handle("/apis", kubernetes)
+	mux.Handle("/apis/", kubernetes)
 	addProbes(mux, ready)
 	return board.Before(mux)
+}
+
+// servedElsewhere responds with 404 to a path that belongs to another port.
+func servedElsewhere(advice string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		apiv1.Refuse(w, apiv1.NoSuchPath(r.URL.Path, advice))
+	})
 }
 
 // debugHandler serves the debug pages, the page, and the part of api that the page queries.

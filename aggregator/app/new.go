@@ -234,7 +234,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: served, Rankings: objects, Trends: growing,
 			Problems: wrong, Health: health,
-			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention,
+			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: happened, Retention: inv.Retention, HistoryStart: a.fleet.HistoryStart,
 			Capacities: &capacity.Source{Fleet: source, Memory: fan.Memory()},
 		}, source)
 	}

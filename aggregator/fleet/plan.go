@@ -68,6 +68,9 @@ type selection struct {
 	route routing.Route
 	// sources, if not empty, limits the plan to the nodes that may have read any of them.
 	sources []labelled.Source
+	// page, if not nil, limits the plan to the nodes of a part of a list. listsPods distinguishes the two lists.
+	page      *query.Page
+	listsPods bool
 }
 
 func (s *selection) period() period.Period { return periodOf(s.from, s.to) }
@@ -98,6 +101,8 @@ type plan struct {
 	// knownSince becomes [coverage.Coverage.KnownSince]. unnamed are the lost nodes that the register only counts.
 	knownSince int64
 	unnamed    []register.Count
+	// rest is the part of a list that follows the selected page.
+	rest query.Rest
 }
 
 // plan returns the node periods of a selection under a grant that is not empty.
@@ -115,8 +120,9 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	}
 	p := plan{timeout: timeout}
 	indexed := s.namespace != "" && s.node == ""
-	placed := f.PodLocations != nil && s.node == "" && s.byNamespace()
-	if indexed || placed || s.latest {
+	mayPlace := f.PodLocations != nil && s.node == ""
+	isPageOfPods := s.page != nil && s.listsPods
+	if indexed || (mayPlace && s.byNamespace()) || isPageOfPods || s.latest {
 		// A refresh may wait for nodes that the query does not need, so it gets only half
 		// of the timeout.
 		began := time.Now()
@@ -130,7 +136,11 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		}
 		nodes = p.view.Candidates(s.namespace, s.pod, since)
 	}
-	if placed {
+	if isPageOfPods && (!indexed || p.view.Has(s.namespace, "")) {
+		nodes, p.rest = f.pageOfPods(known, &s, p.view, nodes)
+		s.where = narrowToPage(s.where, s.page, p.rest)
+	}
+	if mayPlace && s.byNamespace() {
 		candidates := len(nodes)
 		nodes = f.ruleOut(nodes, p.view, s)
 		p.ruledOut = candidates - len(nodes)
@@ -157,6 +167,9 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	}
 	if len(s.sources) > 0 {
 		nodes = known.readersOf(s.sources, nodes, s.period(), f.Resolution)
+	}
+	if s.page != nil && !s.listsPods {
+		nodes, p.rest = f.pageOfNodes(known, &s, nodes)
 	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.nodePeriods, err = s.nodePeriods(ctx, nodes)

@@ -32,9 +32,12 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 			return nil, err
 		}
 	}
+	if q.Latest || q.Node != "" || q.Pod != "" {
+		q.Page = nil // It would save no request.
+	}
 	p, err := f.plan(ctx, known, g, selection{
 		node: q.Node, namespace: q.Namespace, pod: q.Pod, where: q.Where, from: q.From, to: q.To, older: true, latest: q.Latest,
-		anyDelay: q.AnyDelay, until: q.Until,
+		anyDelay: q.AnyDelay, until: q.Until, page: q.Page, listsPods: q.Pods,
 	}, timeout)
 	var result *query.Result
 	switch {
@@ -55,7 +58,8 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 			return nil, err
 		}
 	}
-	if p.ruledOut > 0 && isKnown(p.view, &q) {
+	result.Rest = p.rest
+	if (p.ruledOut > 0 || q.Page != nil) && isKnown(p.view, &q) {
 		result.Known = true // the older samples may be on a node that was not queried
 	}
 	if q.Node == "" && q.Namespace == "" {
@@ -102,6 +106,9 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > agents.MaxWhere {
 		where = nil
+	}
+	if q.Page != nil && q.Pods {
+		where = narrowToPage(where, q.Page, p.rest)
 	}
 	cached := f.Cache.readPressure(ctx, known, &p, &q)
 	run, err := f.admit(ctx, f.admissionFor(ctx, periodOf(q.From, q.To)), len(p.nodePeriods), p.timeout)

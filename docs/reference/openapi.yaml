@@ -77,6 +77,15 @@ components:
       name: window
       schema:
         type: string
+    continue:
+      description: Return the [page](../api.md#pages) that follows the response with
+        this `continue`. Only `limit`, `partial` and `timeout` may change between
+        pages.
+      example: ""
+      in: query
+      name: continue
+      schema:
+        type: string
     end:
       description: The end of the period, inclusive, in the same forms. The default
         is now.
@@ -167,7 +176,7 @@ components:
         type: string
     partial:
       description: With `deny`, fail with 503 unless every node responded. With `min:0.99`,
-        fail unless that share did.
+        fail unless that share did. Both fail if the period ends before the history.
       example: min:0.5
       in: query
       name: partial
@@ -1333,7 +1342,15 @@ components:
               description: The [code](http.md#errors) of the error.
               type: string
             message:
-              description: A description of the error.
+              description: A description of the error, which may change between versions.
+              type: string
+            parameter:
+              description: The name of the parameter that is unknown, or whose value
+                is invalid.
+              type: string
+            reason:
+              description: '`unknown_path` or `unknown_parameter` if this version
+                lacks the route or a parameter.'
               type: string
           required:
           - code
@@ -1970,6 +1987,10 @@ components:
     Nodes:
       description: The history of nodes.
       properties:
+        continue:
+          description: The parameter `continue` of the next [page](../api.md#pages).
+            It is absent on the last one.
+          type: string
         coverage:
           $ref: '#/components/schemas/Coverage'
         nodes:
@@ -1978,9 +1999,14 @@ components:
             $ref: '#/components/schemas/Node'
           type: array
         total:
-          description: The number of items before `limit` was applied.
+          description: The number of items before `limit` was applied. Only the first
+            page has it.
           format: int64
           type: integer
+        totalIsEstimate:
+          description: True if the page has read only some nodes. `total` then includes
+            the others, whether or not they have samples.
+          type: boolean
       required:
       - nodes
       - coverage
@@ -2087,6 +2113,10 @@ components:
     Pods:
       description: The history of pods.
       properties:
+        continue:
+          description: The parameter `continue` of the next [page](../api.md#pages).
+            It is absent on the last one.
+          type: string
         coverage:
           $ref: '#/components/schemas/Coverage'
         pods:
@@ -2099,9 +2129,14 @@ components:
             The samples are not affected.
           type: string
         total:
-          description: The number of items before `limit` was applied.
+          description: The number of items before `limit` was applied. Only the first
+            page has it.
           format: int64
           type: integer
+        totalIsEstimate:
+          description: True if the page has read only some nodes. `total` then includes
+            the pods that the others have recently reported.
+          type: boolean
       required:
       - pods
       - coverage
@@ -4134,6 +4169,7 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
@@ -4202,6 +4238,7 @@ paths:
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
@@ -4241,6 +4278,7 @@ paths:
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,8 +19,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+
 	viewer "github.com/rollcall-metrics/rollcall/e2e/harness/dashboard"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 )
@@ -84,10 +89,68 @@ func TestOverload(t *testing.T) {
 		}
 		j.slowDown(0)
 		a.checkIdle()
+		j.checkPagesQueryFewNodes()
+		j.checkNewestValuesUnderLoad(a)
 	}, func(f *fleet) {
 		f.apis = f.apis[:1]                  // one aggregator
 		f.flags = []string{"--in-flight=32"} // a query takes several rounds, as in a large fleet
 	})
+}
+
+// checkNewestValuesUnderLoad sends queries that fill the aggregator's queues and every connection, and on which all agents
+// stall. Meanwhile, metrics.k8s.io and the Dashboard must have the newest slot of every node.
+func (j *judge) checkNewestValuesUnderLoad(a *aggregator) {
+	for _, n := range j.nodes {
+		n.answering(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("step") {
+				<-r.Context().Done()
+				return
+			}
+			n.handler.ServeHTTP(w, r)
+		})
+	}
+	ctx, stop := context.WithCancel(j.t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
+	load := func(path string) {
+		clients.Go(func() {
+			for sleep.For(ctx, 100*time.Millisecond) {
+				a.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
+			}
+		})
+	}
+	for range 5 {
+		load("/api/v1/pod?step=1m&timeout=90s")
+		load("/api/v1/node?step=1m")
+		load("/api/v1/pod?step=1m&limit=10")
+	}
+	for range 3 {
+		j.until((time.Now().Unix()-j.epoch)/slotSeconds*slotSeconds + slotSeconds + 11)
+		newest := j.history().to
+		if a.fanout.Status().Failing == 0 && a.fanout.Status().Waiting == 0 {
+			j.t.Error("the queries are no load")
+		}
+		listed := a.list("nodes", "", &internalversion.ListOptions{})
+		current := slices.DeleteFunc(listed, func(s string) bool { return !strings.Contains(s, fmt.Sprintf("@%d ", newest-j.epoch)) })
+		if len(current) != len(j.names) {
+			j.t.Errorf("metrics.k8s.io has the newest slot of %d nodes, want %d", len(current), len(j.names))
+		}
+		board, err := viewer.Within(a)
+		if err != nil {
+			j.t.Fatal(err)
+		}
+		var pods []string
+		for i := range j.names {
+			pods = append(pods, fmt.Sprint("cart-", i+1))
+		}
+		graphs, err := board.Pods(ctx, "shop", pods, viewer.Memory)
+		for _, pod := range pods {
+			if slots := (newest - j.epoch) / slotSeconds; err != nil || graphs[pod].Last() != newest || int64(len(graphs[pod])) < slots {
+				j.t.Fatalf("the Dashboard has %v for %s, want %d slots up to %d: %v", graphs[pod], pod, slots, newest, err)
+			}
+		}
+	}
 }
 
 // checkBoard checks that the Dashboard gets the history of all nodes within two seconds.

@@ -53,6 +53,14 @@ func TestQueryThatReachesBeforeTheHistory(t *testing.T) {
 			want(true, instant(200), query)
 			want(false, instant(870), query)
 		}
+		for _, route := range []string{"node", "node/node-1", "pod", "namespace", "top/pods", "workload", "event"} {
+			path := "/api/v1/" + route
+			c.wantResponse(http.StatusServiceUnavailable, "ends before the history", path, "partial", "deny", "end", c.at(-3600))
+			c.wantResponse(http.StatusOK, `"coverage"`, path, "end", c.at(-3600))
+		}
+		c.wantResponse(http.StatusOK, `"node-1"`, "/api/v1/node", "partial", "deny", "start", c.at(-3600), "end", c.at(60))
+		c.wantResponse(http.StatusNotFound, "port 9812", "/metrics")
+		c.wantResponse(http.StatusNotFound, "kubectl get --raw", "/apis/metrics.k8s.io/v1beta1/nodes")
 		for range 2 { // The second result comes from the cache.
 			want(true, strictRangePath+"?step=60&start="+c.at(-600)+"&end="+c.at(300), "sum("+memory+")")
 			want(false, strictRangePath+"?step=60&start="+c.at(0)+"&end="+c.at(300), "sum("+memory+")")

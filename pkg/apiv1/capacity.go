@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -75,7 +73,7 @@ func (h *handler) parseCapacity(c *gin.Context) (q CapacityRequest, p params, er
 	}
 	withHistory, err := parseBool(cmp.Or(v.Get("history"), "true"))
 	if err != nil {
-		return q, p, query.Errorf(query.Invalid, "parameter %q: %v", "history", err)
+		return q, p, invalidParameter("history", "%v", err)
 	}
 	v.Del("history")
 	hasBothEnds := v.Has("start") && v.Has("end")
@@ -101,7 +99,7 @@ func (h *handler) parseCapacity(c *gin.Context) (q CapacityRequest, p params, er
 func capacityGrid(p *params, resolution time.Duration, now time.Time) (capacity.Grid, error) {
 	slot := int64(resolution / time.Second)
 	if p.from > now.Unix() {
-		return capacity.Grid{}, query.Errorf(query.Invalid, "parameter %q: the period is in the future", "start")
+		return capacity.Grid{}, invalidParameter("start", "the period is in the future")
 	}
 	from := max(0, p.from)
 	to := min(p.to, now.Unix(), model.NewestSampledSlot(now, resolution)+slot)
@@ -110,27 +108,28 @@ func capacityGrid(p *params, resolution time.Duration, now time.Time) (capacity.
 		g.Step = (max(0, to-from-1)/(capacitySteps*slot) + 1) * slot
 	}
 	if g.Len() > capacity.MaxSteps {
-		return g, query.Errorf(query.Invalid, "parameter %q: the window has more than %d steps of %ds; use a longer step, or none", "step", capacity.MaxSteps, g.Step)
+		return g, invalidParameter("step", "the window has more than %d steps of %ds; use a longer step, or none", capacity.MaxSteps, g.Step)
 	}
 	return g, nil
 }
 
 // checkCapacity validates what [parseParams] does not.
 func checkCapacity(v url.Values) error {
+	if err := checkNames(v, capacityParameters); err != nil {
+		return err
+	}
 	for name, values := range v {
 		switch {
-		case !slices.Contains(capacityParameters, name):
-			return query.Errorf(query.Invalid, "parameter %q is not for this route; known are %s", name, strings.Join(capacityParameters, ", "))
 		case len(values) > 1:
 			return query.Errorf(query.Invalid, "parameter %q is given %d times", name, len(values))
 		case values[0] == "":
-			return query.Errorf(query.Invalid, "parameter %q: it is empty", name)
+			return invalidParameter(name, "it is empty")
 		case len(values[0]) > maxLabelName:
-			return query.Errorf(query.Invalid, "parameter %q: it is longer than any name", name)
+			return invalidParameter(name, "it is longer than any name")
 		}
 	}
 	if v.Has("namespace") && v.Has("nodeLabel") {
-		return query.Errorf(query.Invalid, "parameter %q: the result for a namespace has no nodes", "nodeLabel")
+		return invalidParameter("nodeLabel", "the result for a namespace has no nodes")
 	}
 	return nil
 }

@@ -2,7 +2,11 @@ package apiv1
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -37,6 +41,28 @@ func status(c query.Code) int {
 	return http.StatusServiceUnavailable
 }
 
+// NoSuchPath returns the error for a path that has no route. Plugins up to 0.6 depend on the start of its text.
+func NoSuchPath(path, advice string) error {
+	return &query.Error{Code: query.NotFound, Reason: query.UnknownPath, Message: fmt.Sprintf("no such path: %.300s; %s", path, advice)}
+}
+
+// invalidParameter returns the error for the value of a parameter.
+func invalidParameter(name, format string, args ...any) error {
+	message := fmt.Sprintf("parameter %q: %s", name, fmt.Sprintf(format, args...))
+	return &query.Error{Code: query.Invalid, Parameter: name, Message: message}
+}
+
+// checkNames returns an error if a request has a parameter that its route lacks.
+func checkNames(v url.Values, known []string) error {
+	for name := range v {
+		if !slices.Contains(known, name) {
+			message := fmt.Sprintf("unknown parameter %.300q; known are %s", name, strings.Join(known, ", "))
+			return &query.Error{Code: query.Invalid, Reason: query.UnknownParameter, Parameter: name, Message: message}
+		}
+	}
+	return nil
+}
+
 // Refuse writes err as an /api/v1 error response. Use it to reject a request
 // before it reaches the handler.
 func Refuse(w http.ResponseWriter, err error) { writeError(w, err, nil) }
@@ -46,6 +72,12 @@ func writeError(w http.ResponseWriter, err error, c *coverage.Coverage) {
 	e := &query.Error{Code: query.Unavailable, Message: err.Error()}
 	_ = errors.As(err, &e)
 	body := coverage.AppendString([]byte(`{"error":{"code":`), string(e.Code))
+	if e.Reason != "" {
+		body = coverage.AppendString(append(body, `,"reason":`...), string(e.Reason))
+	}
+	if e.Parameter != "" {
+		body = coverage.AppendString(append(body, `,"parameter":`...), e.Parameter)
+	}
 	body = append(coverage.AppendString(append(body, `,"message":`...), e.Message), '}')
 	if c != nil {
 		body = c.AppendJSON(append(body, `,"coverage":`...))

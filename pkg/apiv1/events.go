@@ -65,14 +65,15 @@ func (h *handler) events(c *gin.Context) {
 
 func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p params, err error) {
 	q.Namespace = namespace
+	if err := checkNames(v, eventParameters); err != nil {
+		return q, p, err
+	}
 	for name, values := range v {
 		switch {
-		case !slices.Contains(eventParameters, name):
-			return q, p, query.Errorf(query.Invalid, "parameter %q is not for events; known are %s", name, strings.Join(eventParameters, ", "))
 		case len(values) > 1:
 			return q, p, query.Errorf(query.Invalid, "parameter %q is given %d times", name, len(values))
 		case values[0] == "":
-			return q, p, query.Errorf(query.Invalid, "parameter %q: it is empty", name)
+			return q, p, invalidParameter(name, "it is empty")
 		case (name == "pod" || name == "workload") && namespace == "":
 			return q, p, query.Errorf(query.Invalid, "parameter %q needs a namespace: /api/v1/event/NAMESPACE", name)
 		}
@@ -80,7 +81,7 @@ func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p 
 	for name := range strings.FieldsFuncSeq(v.Get("type"), func(r rune) bool { return r == ',' }) {
 		q.Types = append(q.Types, events.Type(name))
 		if !slices.Contains(events.Types, events.Type(name)) {
-			return q, p, query.Errorf(query.Invalid, "parameter %q: %q is not one of %s", "type", name, events.Types)
+			return q, p, invalidParameter("type", "%q is not one of %s", name, events.Types)
 		}
 	}
 	if v.Has("pod") && v.Has("name") {

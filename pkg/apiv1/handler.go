@@ -1,7 +1,6 @@
 package apiv1
 
 import (
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,9 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // A Config configures the handler that [New] returns.
@@ -47,6 +44,8 @@ type Config struct {
 	Sums Sums
 	// Retention returns the first two fields of a [Retention]. If it is nil, the retention is a day.
 	Retention func() (length time.Duration, oldest int64)
+	// HistoryStart returns the time before which there is no data. If it is nil, that time is the oldest sample of Retention.
+	HistoryStart func() time.Time
 }
 
 // New returns the handler of /api/v1. It responds to other paths with 404 and
@@ -64,7 +63,7 @@ func New(cfg Config, source query.Source) http.Handler {
 		e.GET(path+"/", serve) // A redirect would not pass the API server's proxy.
 	}
 	e.NoRoute(func(c *gin.Context) {
-		writeError(c.Writer, query.Errorf(query.NotFound, "no such path: %s; try /api/v1/node or /api/v1/pod", c.Request.URL.Path), nil)
+		writeError(c.Writer, NoSuchPath(c.Request.URL.Path, "try /api/v1/node or /api/v1/pod"), nil)
 	})
 	e.NoMethod(func(c *gin.Context) {
 		c.Header("Allow", "GET, HEAD")
@@ -135,7 +134,8 @@ func (h *handler) pods(c *gin.Context) {
 	}
 	defer a.Close()
 	h.readState(c.Request.Context(), a)
-	if err := a.reader.Unknown(); err != nil && a.Coverage.WholeExceptSampleGaps() && a.selection == nil && !a.hasState() {
+	mayBeEmpty := a.selection != nil || a.hasState() || !a.params.choice.isFirstPage()
+	if err := a.reader.Unknown(); err != nil && a.Coverage.WholeExceptSampleGaps() && !mayBeEmpty {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
@@ -148,7 +148,7 @@ type response struct {
 	request query.Request
 	params  params
 	reader  *query.Reader
-	total   int // number of nodes or pods before the limit was applied
+	page    pageSummary // set if the request has a limit
 	// selection is set if the request has a selector.
 	selection *selection
 	// state is that of a single pod. stateErr is why it may be missing or outdated.
@@ -162,19 +162,13 @@ func (h *handler) parse(c *gin.Context, q query.Request) *response {
 	values, err := parseQuery(c)
 	var p params
 	if err == nil {
-		p, err = parseParams(values, h.cfg, time.Now(), q.Pods)
-	}
-	if err == nil && p.selector != (PodSelector{}) && (!q.Pods || q.Sum) {
-		err = query.Errorf(query.Invalid, "the parameters %q and %q are for /api/v1/pod", "labelSelector", "workload")
-	}
-	p.container, q.Sum = q.Container, q.Sum || p.sum
-	if err == nil && q.Sum {
-		err = p.checkSum()
+		p, err = parseSeries(values, h.cfg, &q)
 	}
 	if err != nil {
 		writeError(c.Writer, err, nil)
 		return nil
 	}
+	q.Sum = q.Sum || p.sum
 	q.From, q.To, q.Timeout = p.from, p.to, p.timeout
 	if p.latest {
 		q.Newest(h.cfg.Resolution)
@@ -196,13 +190,9 @@ func (h *handler) parse(c *gin.Context, q query.Request) *response {
 // run queries the source. On failure it writes an error response and returns
 // false.
 func (h *handler) run(c *gin.Context, a *response) bool {
-	var err error
-	if a.Result, err = h.source.Select(c.Request.Context(), a.request); err != nil {
+	if err := h.fetchPage(c.Request.Context(), a); err != nil {
 		writeError(c.Writer, err, nil)
 		return false
-	}
-	if a.selection != nil {
-		a.selection.apply(a.Result)
 	}
 	a.reader = query.NewReader(a.request, a.Result, a.params.metrics)
 	if a.params.partial > 0 {
@@ -216,34 +206,12 @@ func (h *handler) run(c *gin.Context, a *response) bool {
 	return true
 }
 
-// checkCoverage returns an error if fewer nodes are covered than the partial
-// parameter requires.
-func (p *params) checkCoverage(c *coverage.Coverage) error {
-	if share := c.Share(); share >= p.partial && (p.partial < 1 || c.WholeExceptSampleGaps()) {
-		return nil
-	}
-	lost := ""
-	if n := c.LostNodes(); coverage.OnlyUnkept(c.Lost) {
-		lost = " and earlier history of " + obs.Count(n, "node") + " was not kept"
-	} else if n > 0 {
-		lost = " and history of " + obs.Count(n, "node") + " is lost"
-	}
-	others := ""
-	for _, text := range []string{c.UnwatchedText(), c.UncollectedText()} {
-		if text != "" {
-			others += "; " + text
-		}
-	}
-	return query.Errorf(query.Incomplete, "%d of %s answered%s, but the request requires a share of %s%s",
-		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial), others)
-}
-
 // respond sends a response, or 304 if the client's copy is current.
 func (h *handler) respond(c *gin.Context, a *response, render func(*renderer, *response)) {
 	if writeHeader(c, a.Result) {
 		defer h.compressing.Enter(c.Writer.Header(), c.Request)()
 		if a.params.choice.limit > 0 {
-			a.total = a.params.choice.choose(a.request, a.Result, a.params.metrics)
+			a.page = a.params.choice.choose(a.request, a.Result, a.params.metrics)
 		}
 		r := newRenderer(a.params, c.Writer)
 		r.allocatable = h.cfg.Allocatable

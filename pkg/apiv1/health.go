@@ -3,8 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -116,17 +114,15 @@ func parseHealth(c *gin.Context, cfg Config) (q HealthRequest, p params, err err
 		return q, p, err
 	}
 	q.Namespace = c.Param("namespace")
-	for name := range v {
-		if !slices.Contains(healthParameters, name) {
-			return q, p, query.Errorf(query.Invalid, "parameter %q is not for the health of workloads, which is that of the present; known are %s", name, strings.Join(healthParameters, ", "))
-		}
+	if err := checkNames(v, healthParameters); err != nil {
+		return q, p, err
 	}
 	if v.Has("workload") && q.Namespace == "" {
 		return q, p, query.Errorf(query.Invalid, "parameter %q needs a namespace: /api/v1/health/NAMESPACE", "workload")
 	}
 	for _, value := range v["cached"] {
 		if q.Cached, err = parseBool(value); err != nil {
-			return q, p, query.Errorf(query.Invalid, "parameter %q: %v", "cached", err)
+			return q, p, invalidParameter("cached", "%v", err)
 		}
 	}
 	v.Del("cached")

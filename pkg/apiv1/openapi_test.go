@@ -57,8 +57,9 @@ func parameters() []parameter {
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
 		{"limit", "node pod workload event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
 			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"continue", "node pod", typed("string"), "", "Return the [page](../api.md#pages) that follows the response with this `continue`. Only `limit`, `partial` and `timeout` may change between pages."},
 		{"q", series + " workload top health", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
-		{"partial", all + " capacity problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"partial", all + " capacity problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did. Both fail if the period ends before the history."},
 		{"timeout", all + " capacity problem health growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
 			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, capacity, growth and volumes, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
@@ -93,6 +94,9 @@ func (p parameter) id() string {
 func (p parameter) appliesTo(route string) bool {
 	isOfCluster := route == "/api/v1/event" || route == "/api/v1/problem" || route == "/api/v1/health"
 	if isOfCluster && (p.name == "pod" || p.name == "workload") {
+		return false
+	}
+	if p.name == "continue" && (strings.Contains(route, ":node") || strings.Contains(route, ":pod")) {
 		return false
 	}
 	if route == "/api/v1/problem/:namespace" && p.name == "node" {
@@ -145,7 +149,7 @@ var failures = map[query.Code]string{
 	query.NotFound:        "There is no such path or expected node. Or every node responded, and none has the pod, container or workload.",
 	notAllowed:            "The method is neither GET nor HEAD.",
 	query.TooManyRequests: "Too many large queries are running, or memory is short. See the header `Retry-After`.",
-	query.Incomplete:      "Fewer nodes responded than `partial` requires.",
+	query.Incomplete:      "Fewer nodes responded than `partial` requires, or the period ends before the history.",
 	query.Unavailable:     "The query cannot be served now.",
 }
 
@@ -227,6 +231,10 @@ func schemas(t *testing.T) object {
 		return record(object{field: array(ref(item)), "total": number, "coverage": ref("Coverage")}, field, "coverage")
 	}
 	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
+	nodes := list("nodes", "Node")
+	for _, paged := range []object{nodes, pods} {
+		maps.Copy(paged["properties"].(object), object{"continue": text, "totalIsEstimate": typed("boolean")})
+	}
 	pods["properties"].(object)["stateError"] = text
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
@@ -254,7 +262,7 @@ func schemas(t *testing.T) object {
 		"Volumes":  record(object{"volumes": array(ref("Volume")), "total": number, "coverage": ref("Coverage")}, "volumes", "total", "coverage"),
 		"Volume":   schemaOf(reflect.TypeFor[Volume]()),
 		"Tops":     record(ranking, "items", "total", "coverage"),
-		"Nodes":    list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
+		"Nodes":    nodes, "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
 		"Node":       record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
 		"Pod":        record(pod, "namespace", "name", "node"),
 		"Container":  record(container, "name", "metrics"),
@@ -281,7 +289,7 @@ func schemas(t *testing.T) object {
 			"why":   object{"type": "string", "enum": []string{coverage.NoCopy, coverage.HoldersGone, coverage.PowerLoss, coverage.NoRoom, coverage.Expired, coverage.NoAgent, coverage.WrongClock}},
 			"error": object{"type": "string"},
 		}, "node", "from", "to", "why"),
-		"Error": record(object{"error": titled("ErrorDetail", record(object{"code": text, "message": text}, "code", "message")), "coverage": ref("Coverage")}, "error"),
+		"Error": record(object{"error": titled("ErrorDetail", record(object{"code": text, "reason": text, "parameter": text, "message": text}, "code", "message")), "coverage": ref("Coverage")}, "error"),
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
@@ -50,10 +49,53 @@ type params struct {
 	container string
 	// partial is the share of the expected nodes that must respond; deny is 1.
 	partial float64
-	timeout time.Duration
+	// historyStart is [Config.historyStart]. It is set only with partial.
+	historyStart func() int64
+	timeout      time.Duration
+	// request identifies a list across its pages.
+	request [8]byte
 }
 
-// parseParams parses a request's parameters. pods is true for the routes that
+// seriesParameters are the parameters of the routes that return series. The last five are for pods.
+var seriesParameters = []string{
+	"window", "start", "end", "step", "agg", "exact", "latest", "metrics", "sort", "limit", "continue", "q", "partial", "timeout",
+	"node", "sum", "unsampled", "labelSelector", "workload",
+}
+
+// parseSeries parses the parameters of the node, pod and namespace routes. q holds the names in the path, and has Sum
+// set for namespaces.
+func parseSeries(v url.Values, cfg Config, q *query.Request) (params, error) {
+	if err := checkNames(v, seriesParameters); err != nil {
+		return params{}, err
+	}
+	p, err := parseParams(v, cfg, time.Now(), q.Pods)
+	if err != nil {
+		return p, err
+	}
+	if p.selector != (PodSelector{}) && (!q.Pods || q.Sum) {
+		return p, query.Errorf(query.Invalid, "the parameters %q and %q are for /api/v1/pod", "labelSelector", "workload")
+	}
+	p.container = q.Container
+	if q.Sum || p.sum {
+		if err := p.checkSum(); err != nil {
+			return p, err
+		}
+	}
+	isList := q.Node == "" && q.Pod == "" && !q.Sum
+	if isList {
+		p.request = hashRequest(q, v)
+		p.pinValues(cfg.Resolution)
+	}
+	if v.Has("continue") && !isList {
+		return p, invalidParameter("continue", "only the lists of nodes and pods have pages")
+	}
+	if token := v.Get("continue"); token != "" {
+		err = p.resume(token)
+	}
+	return p, err
+}
+
+// parseParams parses a request's parameters, whose names the caller has checked. pods is true for the routes that
 // select pods. Errors have the code Invalid and name the parameter.
 func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, error) {
 	p := params{agg: model.Mean, metrics: []model.Metric{model.CPU, model.WorkingSet}, timeout: cfg.Timeout}
@@ -63,8 +105,6 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 		}
 		var err error
 		switch value := values[0]; name {
-		case "window", "start", "end":
-			// parseTime parses these together.
 		case "step":
 			p.step, err = parseStep(value, cfg.Resolution)
 		case "agg":
@@ -109,6 +149,7 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 			p.selector.Workload, err = parseOwner(value)
 		case "partial":
 			p.partial, err = parsePartial(value)
+			p.historyStart = cfg.historyStart
 		case "timeout":
 			p.timeout, err = parseDuration(value)
 			if err == nil && p.timeout > maxTimeout {
@@ -122,11 +163,9 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 			if value == "" {
 				err = query.Errorf(query.Invalid, "it is empty")
 			}
-		default:
-			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node, sum, unsampled, labelSelector and workload", name)
 		}
 		if err != nil {
-			return p, query.Errorf(query.Invalid, "parameter %q: %v", name, err)
+			return p, invalidParameter(name, "%v", err)
 		}
 	}
 	if p.choice != (choice{}) {
@@ -153,7 +192,7 @@ func (p *params) checkSum() error {
 		return query.Errorf(query.Invalid, "parameter %q is for pods, not for one container", "sum")
 	}
 	if i := slices.IndexFunc(p.metrics, model.Metric.Counter); i >= 0 {
-		return query.Errorf(query.Invalid, "parameter %q: the sum of counters such as %v falls when a pod ends", "metrics", p.metrics[i])
+		return invalidParameter("metrics", "the sum of counters such as %v falls when a pod ends", p.metrics[i])
 	}
 	return nil
 }
@@ -163,7 +202,7 @@ func (p *params) checkSum() error {
 func (p *params) rejectTime(v url.Values) error {
 	for _, name := range []string{"window", "start", "end", "step", "agg"} {
 		if v.Has(name) {
-			return query.Errorf(query.Invalid, "parameter %q: there is only one point with latest=true", name)
+			return invalidParameter(name, "there is only one point with latest=true")
 		}
 	}
 	return nil
@@ -175,10 +214,10 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 	var err error
 	if v.Has("window") {
 		if v.Has("start") && v.Has("end") {
-			return query.Errorf(query.Invalid, "parameter %q: cannot be combined with both start and end", "window")
+			return invalidParameter("window", "cannot be combined with both start and end")
 		}
 		if window, err = parseDuration(v.Get("window")); err != nil {
-			return query.Errorf(query.Invalid, "parameter %q: %v", "window", err)
+			return invalidParameter("window", "%v", err)
 		}
 	}
 	start, end, err := parseEnds(v, window, now.UTC())
@@ -186,7 +225,7 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 		return err
 	}
 	if start.After(end) {
-		return query.Errorf(query.Invalid, "parameter %q: %s is after the end, %s", "start", start.UTC().Format(time.RFC3339), end.UTC().Format(time.RFC3339))
+		return invalidParameter("start", "%s is after the end, %s", start.UTC().Format(time.RFC3339), end.UTC().Format(time.RFC3339))
 	}
 	p.from, p.to = start.Unix(), end.Unix()
 	if start.Nanosecond() > 0 {
@@ -197,7 +236,7 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 			p.from = (&model.Query{From: p.from, Step: p.step}).FirstStep()
 		}
 		if (p.to-p.from)/p.step > maxSteps {
-			return query.Errorf(query.Invalid, "parameter %q: the window has more than %d steps of %ds; use a longer step, or none", "step", maxSteps, p.step)
+			return invalidParameter("step", "the window has more than %d steps of %ds; use a longer step, or none", maxSteps, p.step)
 		}
 	}
 	return nil
@@ -222,9 +261,9 @@ func parseEnds(v url.Values, window time.Duration, now time.Time) (start, end ti
 		start, end = now.Add(-window), now
 	}
 	if endErr != nil {
-		err = query.Errorf(query.Invalid, "parameter %q: %v", "end", endErr)
+		err = invalidParameter("end", "%v", endErr)
 	} else if startErr != nil {
-		err = query.Errorf(query.Invalid, "parameter %q: %v", "start", startErr)
+		err = invalidParameter("start", "%v", startErr)
 	}
 	return start, end, err
 }
@@ -282,14 +321,6 @@ func parseMetrics(s string) ([]model.Metric, error) {
 		metrics = append(metrics, m)
 	}
 	return metrics, nil
-}
-
-// parsePartial parses allow, deny or a minimum share such as min:0.99.
-func parsePartial(s string) (float64, error) {
-	if share, ok := coverage.ParseShare(s); ok {
-		return share, nil
-	}
-	return 0, query.Errorf(query.Invalid, "%q is not one of allow, deny, min:SHARE with a share from 0 to 1", s)
 }
 
 // parseQuery parses the query string strictly. URL.Query drops malformed

@@ -3,8 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -53,12 +51,13 @@ func parseProblems(c *gin.Context, cfg Config) (q ProblemRequest, p params, err 
 		return q, p, err
 	}
 	q.Namespace = c.Param("namespace")
+	if err := checkNames(v, problemParameters); err != nil {
+		return q, p, err
+	}
 	for name, values := range v {
 		switch {
-		case !slices.Contains(problemParameters, name):
-			return q, p, query.Errorf(query.Invalid, "parameter %q is not for problems, which are those of the present; known are %s", name, strings.Join(problemParameters, ", "))
 		case name == "pod" && (len(values) > 1 || values[0] == ""):
-			return q, p, query.Errorf(query.Invalid, "parameter %q: it must be one name", name)
+			return q, p, invalidParameter(name, "it must be one name")
 		case (name == "pod" || name == "workload") && q.Namespace == "":
 			return q, p, query.Errorf(query.Invalid, "parameter %q needs a namespace: /api/v1/problem/NAMESPACE", name)
 		case name == "node" && q.Namespace != "":

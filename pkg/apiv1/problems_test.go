@@ -34,7 +34,7 @@ func TestProblems(t *testing.T) {
 		{"problem/shop?pod=cart&limit=3", `"total":1`, http.StatusOK, ProblemRequest{"shop", 3, time.Second, problems.Selection{Pod: "cart"}}},
 		{"problem?pod=cart", "needs a namespace", http.StatusBadRequest, ProblemRequest{}},
 		{"problem/?partial=deny", `"node-2"`, http.StatusServiceUnavailable, ProblemRequest{Limit: defaultLimit, Timeout: time.Second}},
-		{"problem?window=1h", "those of the present", http.StatusBadRequest, ProblemRequest{}},
+		{"problem?window=1h", `"reason":"unknown_parameter","parameter":"window"`, http.StatusBadRequest, ProblemRequest{}},
 	}
 	for _, tt := range tests {
 		source, w := new(someProblems), httptest.NewRecorder()

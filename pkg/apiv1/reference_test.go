@@ -91,7 +91,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed := slices.Concat(workloadParameters, topParameters, eventParameters, problemParameters, volumeParameters, capacityParameters)
+	parsed := slices.Concat(seriesParameters, workloadParameters, topParameters, eventParameters, problemParameters, volumeParameters, capacityParameters)
 	for _, m := range regexp.MustCompile(`case "(.*)":`).FindAllStringSubmatch(string(source), -1) {
 		parsed = append(parsed, strings.Split(m[1], `", "`)...)
 	}

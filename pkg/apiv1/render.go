@@ -103,7 +103,7 @@ func (r *renderer) pods(a *response) {
 	}
 	if q := &a.request; !open && a.hasState() && strings.Contains(q.Namespace+"/"+q.Pod, r.choice.text) {
 		r.begin(&query.Series{Entity: query.Entity{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod}, Series: new(columnar.Series)}, a)
-		open, a.total = true, 1
+		open, a.page.total = true, 1
 	}
 	if open {
 		for len(r.containers) > 0 {
@@ -185,9 +185,15 @@ func (r *renderer) begin(s *query.Series, a *response) {
 // end closes the list and adds the coverage, which is final only now.
 func (r *renderer) end(a *response) {
 	r.buf = append(r.buf, ']')
-	if a.params.choice.limit > 0 {
+	if c := &a.params.choice; c.limit > 0 && c.isFirstPage() {
 		r.buf = append(r.buf, `,"total":`...)
-		r.buf = strconv.AppendInt(r.buf, int64(a.total), 10)
+		r.buf = strconv.AppendInt(r.buf, int64(a.page.total), 10)
+		if a.page.isEstimate {
+			r.buf = append(r.buf, `,"totalIsEstimate":true`...)
+		}
+	}
+	if a.page.end != (item{}) {
+		r.buf = coverage.AppendString(append(r.buf, `,"continue":`...), a.nextToken())
 	}
 	if a.stateErr != nil {
 		r.buf = coverage.AppendString(append(r.buf, `,"stateError":`...), a.stateErr.Error())

@@ -29,6 +29,14 @@ func (cfg *Config) retention() Retention {
 	return Retention{Seconds: int64(length / time.Second), Oldest: oldest, WorkloadSeconds: int64(window / time.Second)}
 }
 
+// historyStart returns the time before which there is no data, in Unix seconds, or 0 if that is unknown.
+func (cfg *Config) historyStart() int64 {
+	if cfg.HistoryStart != nil {
+		return cfg.HistoryStart().Unix()
+	}
+	return cfg.retention().Oldest
+}
+
 // retention serves the [Retention]. It names no object, so every caller may see it.
 func (h *handler) retention(c *gin.Context) {
 	if len(c.Request.URL.Query()) > 0 {

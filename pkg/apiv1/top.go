@@ -124,7 +124,7 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 	q.Text, q.Step, q.Max = p.choice.text, p.step, p.agg == model.Max
 	q.Node, q.Selector, q.Timeout = p.node, p.selector, p.timeout
 	if q.Step > 0 && (q.End-q.From)/q.Step > top.MaxSteps {
-		err = query.Errorf(query.Invalid, "parameter %q: the window has more than %d steps of %ds; use a longer step, or none", "step", top.MaxSteps, q.Step)
+		err = invalidParameter("step", "the window has more than %d steps of %ds; use a longer step, or none", top.MaxSteps, q.Step)
 	}
 	return q, p, err
 }
@@ -135,20 +135,21 @@ func checkTop(of top.Level, v url.Values) error {
 		return query.Errorf(query.NotFound, "%.300q is not one of nodes, namespaces, workloads, pods, containers", of)
 	}
 	choices := map[string][]string{"sort": {"cpu", "memory", "name"}, "by": {"last", "mean", "peak", "change"}, "agg": {"mean", "max"}, "p95": {"means", "slots"}}
+	if err := checkNames(v, topParameters); err != nil {
+		return err
+	}
 	for name, values := range v {
 		switch value := values[0]; {
-		case !slices.Contains(topParameters, name):
-			return query.Errorf(query.Invalid, "parameter %q is not for rankings; known are %s", name, strings.Join(topParameters, ", "))
 		case len(values) > 1:
 			return query.Errorf(query.Invalid, "parameter %q is given %d times", name, len(values))
 		case choices[name] != nil && !slices.Contains(choices[name], value):
-			return query.Errorf(query.Invalid, "parameter %q: %q is not one of %s", name, value, strings.Join(choices[name], ", "))
+			return invalidParameter(name, "%q is not one of %s", value, strings.Join(choices[name], ", "))
 		case of == top.Nodes && slices.Contains([]string{"namespace", "workload", "labelSelector"}, name):
 			return query.Errorf(query.Invalid, "parameter %q selects pods, so it is not for nodes", name)
 		case name == "namespace" && value == "":
-			return query.Errorf(query.Invalid, "parameter %q: it is empty", name)
+			return invalidParameter(name, "it is empty")
 		case slices.Contains([]string{"namespace", "node", "q"}, name) && len(value) > 2*model.MaxName+1:
-			return query.Errorf(query.Invalid, "parameter %q: it is longer than any name", name)
+			return invalidParameter(name, "it is longer than any name")
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -105,14 +104,12 @@ func (h *handler) parseTrend(c *gin.Context, known []string) (q TrendRequest, p 
 	if err != nil {
 		return q, p, err
 	}
-	for name := range v {
-		if !slices.Contains(known, name) {
-			return q, p, query.Errorf(query.Invalid, "parameter %q is not for this route; known are %s", name, strings.Join(known, ", "))
-		}
+	if err := checkNames(v, known); err != nil {
+		return q, p, err
 	}
 	if v.Has("pods") {
 		if q.Pods, err = parsePods(v["pods"]); err != nil {
-			return q, p, query.Errorf(query.Invalid, "parameter %q: %v", "pods", err)
+			return q, p, invalidParameter("pods", "%v", err)
 		}
 		v.Del("pods")
 	}

@@ -91,17 +91,15 @@ func (h *handler) workloads(c *gin.Context) {
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {
-	for name := range v {
-		if !slices.Contains(workloadParameters, name) {
-			return params{}, query.Errorf(query.Invalid, "parameter %q is not for workloads; known are %s", name, strings.Join(workloadParameters, ", "))
-		}
+	if err := checkNames(v, workloadParameters); err != nil {
+		return params{}, err
 	}
 	if format := v.Get("format"); v.Has("format") && format != "json" && format != "csv" {
-		return params{}, query.Errorf(query.Invalid, "parameter %q: %q is neither json nor csv", "format", format)
+		return params{}, invalidParameter("format", "%q is neither json nor csv", format)
 	}
 	for _, value := range v["lowerLimits"] {
 		if _, err := parseBool(value); err != nil {
-			return params{}, query.Errorf(query.Invalid, "parameter %q: %v", "lowerLimits", err)
+			return params{}, invalidParameter("lowerLimits", "%v", err)
 		}
 	}
 	v.Del("format")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/prometheus/prometheus/model/labels"
 )
@@ -60,6 +61,26 @@ func OneOf(label string, values []string) *labels.Matcher {
 		return Equal(label, values[0])
 	}
 	return labels.MustNewMatcher(labels.MatchRegexp, label, alternatives(values))
+}
+
+// Between returns a matcher for the values from first to last in byte order, inclusive. An empty last is no limit. The
+// matcher compares only up to the first character in which the two differ, so it also matches some nearby values.
+func Between(label, first, last string) *labels.Matcher {
+	common := 0
+	for common < min(len(first), len(last)) && first[common] == last[common] && first[common] < utf8.RuneSelf {
+		common++
+	}
+	low, high := rune(0), rune(utf8.MaxRune)
+	if common < len(last) && last[common] < utf8.RuneSelf {
+		high = rune(last[common])
+	}
+	quantifier := "?" // first may end with the common prefix
+	if common < len(first) {
+		low = min(rune(first[common]), utf8.RuneSelf, high)
+		quantifier = ""
+	}
+	pattern := fmt.Sprintf(`%s([\x{%x}-\x{%x}].*)%s`, regexp.QuoteMeta(first[:common]), low, high, quantifier)
+	return labels.MustNewMatcher(labels.MatchRegexp, label, pattern)
 }
 
 // alternatives returns the regular expression that matches any of the values.

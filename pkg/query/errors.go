@@ -22,10 +22,24 @@ const (
 	TooManyRequests Code = "too_many_requests"
 )
 
+// A Reason distinguishes errors of one [Code] on which clients act differently. Its value appears in JSON responses.
+type Reason string
+
+const (
+	// UnknownPath means that this version has no such route. The code is [NotFound].
+	UnknownPath Reason = "unknown_path"
+	// UnknownParameter means that the route has no such parameter in this version. The code is [Invalid].
+	UnknownParameter Reason = "unknown_parameter"
+)
+
 // An Error is an error with a [Code]. Its message may be shown to clients.
 type Error struct {
 	Code    Code
 	Message string
+	// Reason may be empty.
+	Reason Reason
+	// Parameter is the name of the parameter that is invalid, if the error concerns one.
+	Parameter string
 }
 
 func (e *Error) Error() string { return e.Message }

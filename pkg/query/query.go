@@ -41,6 +41,8 @@ type Request struct {
 	// Until, if not 0, is the last time that the caller evaluates, in Unix seconds. Later slots are read only
 	// for their earlier measurements, so a node that was created later is not missing.
 	Until int64
+	// Page may be nil.
+	Page *Page
 	// Timeout limits querying and reading. It excludes the time that the client takes to
 	// receive the response.
 	Timeout time.Duration
@@ -89,6 +91,8 @@ type Result struct {
 	Ended map[string]int64
 	// Vacancies has, for each name that was used again, the time from the last slot of one Node until the next was created.
 	Vacancies map[string]period.Set
+	// Rest is the part of the list that the source has not read, because of [Request.Page].
+	Rest Rest
 	// Done, if not nil, is called by Close.
 	Done func()
 

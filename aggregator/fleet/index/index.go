@@ -7,7 +7,10 @@
 // immutable and safe for concurrent use. Times are slots in Unix seconds.
 package index
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // A Node describes how complete the index is for one node.
 type Node struct {
@@ -142,10 +145,46 @@ func (x *Index) Without(matches func(namespace string) bool, from int64) map[str
 	return nodes
 }
 
+// A Placement is a pod on a node.
+type Placement struct {
+	Namespace, Pod, Node string
+	// Ended is set unless the pod is in the node's newest scrape.
+	Ended bool
+}
+
+// Placements yields the pods of the matching namespaces that may have samples at or after from, sorted by namespace
+// and name. They are all such pods of the nodes in [Index.Complete].
+func (x *Index) Placements(matches func(namespace string) bool, from int64) iter.Seq[Placement] {
+	return func(yield func(Placement) bool) {
+		for _, ns := range x.pods {
+			if !matches(ns.Name) {
+				continue
+			}
+			for _, l := range ns.Locations {
+				if l.reaches(from) && !yield(Placement{ns.Name, l.Pod, x.nodes[l.Node].Name, l.Gone != 0}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Complete returns the nodes for which the index has the name of each pod with samples at or after from.
+func (x *Index) Complete(from int64) map[string]bool {
+	nodes := make(map[string]bool, len(x.nodes))
+	for _, n := range x.nodes {
+		hasUnnamed := n.Overflow.last > from || n.Past.Until > max(from, 0)
+		if n.Listed && n.Through != 0 && !hasUnnamed {
+			nodes[n.Name] = true
+		}
+	}
+	return nodes
+}
+
 // mark sets found for the number of each node that has samples at or after from.
 func (ns *Namespace) mark(found []bool, from int64) {
 	for _, l := range ns.Locations {
-		found[l.Node] = found[l.Node] || l.Gone == 0 || l.Gone > from
+		found[l.Node] = found[l.Node] || l.reaches(from)
 	}
 }
 

@@ -26,6 +26,9 @@ type Location struct {
 	Gone int64
 }
 
+// reaches reports whether the pod may have samples at or after from.
+func (l Location) reaches(from int64) bool { return l.Gone == 0 || l.Gone > from }
+
 // Removed, as the Gone of a [Change], removes the location.
 const Removed = -1
 

@@ -35,6 +35,8 @@ func (o *options) showPeriod(ctx context.Context, p *period, build builder) erro
 			return r, err
 		case withinSamples: // A new register may still begin later than the samples.
 			return withKnownSince(r, *p, now), nil
+		case o.strict && p.until(now).Unix() < retention.Oldest:
+			return nil, fmt.Errorf("the period ends before the history, which begins at %s", moment(retention.Oldest, now.Location()))
 		case err != nil:
 			return nil, fmt.Errorf("%w (the history begins at %s)", err, moment(retention.Oldest, now.Location()))
 		}

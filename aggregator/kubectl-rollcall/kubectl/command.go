@@ -241,16 +241,10 @@ func (o *options) show(ctx context.Context, build builder) error {
 
 var errOutdated = errors.New("the aggregator is too old for this command; update the aggregators, or use the plugin of their version")
 
-// outdated reports whether an error is that of an aggregator that lacks a route or a parameter.
-func outdated(e *client.Error) bool {
-	return strings.HasPrefix(e.Message, "no such path") || strings.HasPrefix(e.Message, "unknown parameter") ||
-		strings.HasPrefix(e.Message, `parameter "lowerLimits" is not for`) || strings.HasPrefix(e.Message, `parameter "name" is not for`)
-}
-
 // notFound reports whether an error means that the requested object does not exist.
 func notFound(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
-	return ok && e.Code == "not_found" && !outdated(e)
+	return ok && e.Code == "not_found" && !e.IsUnsupported()
 }
 
 // explain adds advice for the user to an error from the aggregator or the API server.
@@ -266,7 +260,7 @@ func (c *connection) explain(err error) error {
 	if !errors.As(err, &apiErr) {
 		return err
 	}
-	if outdated(apiErr) {
+	if apiErr.IsUnsupported() {
 		return errOutdated
 	}
 	switch apiErr.Code {

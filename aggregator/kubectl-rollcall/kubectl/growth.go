@@ -24,7 +24,7 @@ func (g *growing) readGrowth(ctx context.Context, c *client.Client, pod string, 
 	q := p.query("pods", pod)
 	q.Del("window")
 	resp, err := c.Get(ctx, "growth", q)
-	if e, ok := errors.AsType[*client.Error](err); ok && outdated(e) {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.IsUnsupported() {
 		return coverage{}
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ func (n *nodeRequests) readRequests(ctx context.Context, c *client.Client, node 
 	result, covered, err := c.Capacity(ctx, period{since: time.Minute, end: end}.query("node", node))
 	failure, isRefused := errors.AsType[*client.Error](err)
 	switch {
-	case isRefused && (outdated(failure) || notFound(err)):
+	case isRefused && (failure.IsUnsupported() || notFound(err)):
 	case err != nil:
 		n.RequestsNote = "No data on the requests: " + err.Error() + "."
 	case result.Nodes == nil:

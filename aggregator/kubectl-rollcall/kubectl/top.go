@@ -263,7 +263,7 @@ func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p pe
 	}
 	resp, err := c.Get(ctx, "top/"+string(of), q)
 	for _, unit := range []time.Duration{time.Minute, coarse} {
-		if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "step"`) {
+		if client.IsInvalid(err, "step") {
 			q.Set("step", seconds(p.step(unit))) // the step was not a multiple of the sampling interval
 			resp, err = c.Get(ctx, "top/"+string(of), q)
 		}

@@ -4,19 +4,13 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 )
-
-// maxError limits the bytes of a non-JSON error response that are shown.
-const maxError = 300
 
 // LongTimeout is the highest value of the parameter timeout, and Timeout that of earlier releases.
 const Timeout, LongTimeout = "1m", "2m"
@@ -30,17 +24,6 @@ type Client struct {
 	Debug string
 }
 
-// An Error describes an unsuccessful response.
-type Error struct {
-	Status int
-	// Code is the kind of error, such as not_found or Prometheus' bad_data. It is
-	// empty if the response is not in a format of /api/v1.
-	Code    string
-	Message string
-}
-
-func (e *Error) Error() string { return e.Message }
-
 // Get requests a path below /api/v1, such as "node/node-1". For a status other
 // than 200 it returns an [*Error]. If the aggregator rejects [LongTimeout], Get retries with [Timeout].
 func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Response, error) {
@@ -49,7 +32,7 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Respo
 		Kind string // set if another server responds at apiv1.ThroughPath
 	}
 	err := c.get(ctx, c.API+"/api/v1/"+path+"?"+query.Encode(), &body)
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusBadRequest && query.Get("timeout") == LongTimeout && strings.Contains(e.Message, `"timeout"`) {
+	if IsInvalid(err, "timeout") && query.Get("timeout") == LongTimeout {
 		query = maps.Clone(query)
 		query.Set("timeout", Timeout)
 		return c.Get(ctx, path, query)
@@ -152,24 +135,4 @@ func (c *Client) get(ctx context.Context, address string, into any) error {
 		return fmt.Errorf("%s did not return an aggregator's response: %w", request.URL.Host, err)
 	}
 	return nil
-}
-
-// parseError returns the error that a response describes.
-func parseError(response *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<20)) // a partial body is still useful
-	var body struct {
-		Error struct{ Code, Message string }
-	}
-	if json.Unmarshal(text, &body) == nil && body.Error.Message != "" {
-		return &Error{Status: response.StatusCode, Code: body.Error.Code, Message: body.Error.Message}
-	}
-	var prometheus struct{ ErrorType, Error string }
-	if json.Unmarshal(text, &prometheus) == nil && prometheus.Error != "" {
-		return &Error{Status: response.StatusCode, Code: prometheus.ErrorType, Message: prometheus.Error}
-	}
-	message := strings.TrimSpace(string(text[:min(len(text), maxError)]))
-	if message == "" {
-		message = response.Status
-	}
-	return &Error{Status: response.StatusCode, Message: message}
 }

@@ -91,7 +91,9 @@
   about: The history of nodes.
   fields:
     nodes: The nodes, sorted by name unless `sort` is set.
-    total: The number of items before `limit` was applied.
+    total: The number of items before `limit` was applied. Only the first page has it.
+    totalIsEstimate: True if the page has read only some nodes. `total` then includes the others, whether or not they have samples.
+    continue: The parameter `continue` of the next [page](../api.md#pages). It is absent on the last one.
 
 - title: Node
   about: The history of one node.
@@ -107,7 +109,9 @@
   about: The history of pods.
   fields:
     pods: The pods, sorted by name unless `sort` is set.
-    total: The number of items before `limit` was applied.
+    total: The number of items before `limit` was applied. Only the first page has it.
+    totalIsEstimate: True if the page has read only some nodes. `total` then includes the pods that the others have recently reported.
+    continue: The parameter `continue` of the next [page](../api.md#pages). It is absent on the last one.
     stateError: Why the state of a single pod is missing or may be outdated. The samples are not affected.
 
 - title: Pod
@@ -672,4 +676,6 @@
   about: The cause of a failure.
   fields:
     code: The [code](http.md#errors) of the error.
-    message: A description of the error.
+    reason: "`unknown_path` or `unknown_parameter` if this version lacks the route or a parameter."
+    parameter: The name of the parameter that is unknown, or whose value is invalid.
+    message: A description of the error, which may change between versions.

@@ -68,7 +68,7 @@ func podFilter(q apiv1.PodRequest) state.Filter {
 func parseSelector(text string) (all []workload.Requirement, _ error) {
 	parsed, err := labels.ParseToRequirements(text)
 	if err != nil {
-		return nil, query.Errorf(query.Invalid, "parameter %q: %v", "labelSelector", err)
+		return nil, &query.Error{Code: query.Invalid, Parameter: "labelSelector", Message: `parameter "labelSelector": ` + err.Error()}
 	}
 	for _, r := range parsed {
 		operator := workload.Operator(r.Operator())

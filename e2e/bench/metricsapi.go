@@ -88,7 +88,7 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 		want     int
 		least    int
 	}{{"nodes", c.nodes, minNodes}, {"pods", c.nodes * c.pods, 0}} {
-		body, err := send(ctx, client, http.MethodGet, "https://"+hostPort(server.addr, securePort)+"/apis/metrics.k8s.io/v1beta1/"+list.resource, header, nil)
+		body, err := send(ctx, client, http.MethodGet, server.listURL(list.resource), header, nil)
 		if err != nil {
 			return err
 		}
@@ -98,6 +98,11 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 		}
 	}
 	return nil
+}
+
+// listURL returns the address of a server's list of nodes or pods in metrics.k8s.io.
+func (p *pod) listURL(resource string) string {
+	return "https://" + hostPort(p.addr, securePort) + "/apis/metrics.k8s.io/v1beta1/" + resource
 }
 
 // autoscalerHeader returns that of a request which the API server forwards for the controller of autoscalers.

@@ -33,7 +33,7 @@ var stages = []stage{
 	},
 	{{name: "100", run: func(b *bench, ctx context.Context) error { return b.measureLarge(ctx, 100, false) }}},
 	{{name: "1000", peers: []peer{metricsServer}, run: func(b *bench, ctx context.Context) error { return b.measureLarge(ctx, 1000, true) }}},
-	{{name: "5000", run: func(b *bench, ctx context.Context) error { return b.measureLarge(ctx, 5000, false) }}},
+	{{name: "5000", peers: []peer{metricsServer}, run: func(b *bench, ctx context.Context) error { return b.compareInTurn(ctx, 5000) }}},
 	{{name: "gossip", run: (*bench).measureGossip}},
 	{{name: "turnover", peers: []peer{stateMetrics}, run: (*bench).measureTurnover}},
 	{{name: "dashboards", peers: []peer{prometheusServer, victoriaMetrics}, run: (*bench).measureDashboards}},

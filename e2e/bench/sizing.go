@@ -7,12 +7,16 @@ import (
 	"io/fs"
 	"net/http"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
+
+// largePods is the number of pods on each node of a large cluster. Kubernetes supports 150,000 pods on 5000 nodes.
+const largePods = 30
 
 // A listedCluster is a cluster in which a client lists all nodes and all pods once per slot.
 type listedCluster struct {
@@ -25,8 +29,49 @@ type listedCluster struct {
 
 // measureLarge measures one aggregator, and one real agent among virtual ones.
 func (b *bench) measureLarge(ctx context.Context, nodes int, withPeer bool) error {
-	s := size{nodes: nodes, pods: 30, realAgents: 1, copies: b.clusterCopies}
-	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
+	_, err := b.usageOfLarge(ctx, nodes, withPeer)
+	return err
+}
+
+// compareInTurn measures Rollcall, and then metrics-server in a cluster of the same size. In one cluster, they would
+// compete for the cores, and this process would need four file descriptors for each node.
+func (b *bench) compareInTurn(ctx context.Context, nodes int) error {
+	ours, err := b.usageOfLarge(ctx, nodes, false)
+	if err != nil {
+		return err
+	}
+	debug.FreeOSMemory()
+	return b.withCluster(ctx, size{nodes: nodes, pods: largePods, agentless: true}, func(ctx context.Context, c *cluster) error {
+		peer, err := c.startMetricsServer(ctx)
+		if err != nil {
+			return err
+		}
+		load, err := c.startLists(ctx, []*pod{peer}, warmUp)
+		if err != nil {
+			return err
+		}
+		c.log.Info("measuring metrics-server", "nodes", nodes)
+		usage, err := container.Measure(func() error { return load(b.duration) }, peer.Container)
+		if err != nil {
+			return err
+		}
+		b.report.addComparison(listComparison(ours, usage[peer.Container]))
+		return c.measureAges(ctx, []*pod{peer}, load)
+	})
+}
+
+// listComparison compares Rollcall's usage under the load of lists with the usage of metrics-server.
+func listComparison(ours rollcallUsage, theirs container.Usage) comparison {
+	return comparison{
+		work: fmt.Sprintf("metrics.k8s.io, %d nodes", ours.nodes), steady: true,
+		rollcall: ours, peers: []peerUsage{{metricsServer, theirs}},
+	}
+}
+
+// usageOfLarge is like measureLarge, and also returns Rollcall's usage.
+func (b *bench) usageOfLarge(ctx context.Context, nodes int, withPeer bool) (usage rollcallUsage, err error) {
+	s := size{nodes: nodes, pods: largePods, realAgents: 1, copies: b.clusterCopies}
+	err = b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		aggregator, err := c.startAggregator(ctx, "aggregator")
 		if err != nil {
 			return err
@@ -40,8 +85,13 @@ func (b *bench) measureLarge(ctx context.Context, nodes int, withPeer bool) erro
 			return err
 		}
 		b.report.addSizing(result)
+		usage = result.rollcallUsage
+		if err := c.measureAges(ctx, l.servers(), l.load); err != nil {
+			return err
+		}
 		return l.measureProblems(ctx)
 	})
+	return usage, err
 }
 
 // startListed starts the agents and optionally metrics-server, and warms up all programs.
@@ -80,10 +130,7 @@ func (l *listedCluster) measure(duration time.Duration) (sizing, error) {
 	}
 	ours := rollcallUsage{nodes: l.nodes, aggregator: usage[l.aggregator.Container], agent: meanUsage(usage, l.agents)}
 	if l.peer != nil {
-		l.report.addComparison(comparison{
-			work: fmt.Sprintf("metrics.k8s.io, %d nodes", l.nodes), steady: true,
-			rollcall: ours, peers: []peerUsage{{metricsServer, usage[l.peer.Container]}},
-		})
+		l.report.addComparison(listComparison(ours, usage[l.peer.Container]))
 	}
 	result := sizing{pods: l.pods, rollcallUsage: ours}
 	if l.realAgents == l.nodes { // A real agent holds no copies of virtual ones.

@@ -27,10 +27,10 @@ type Kubelet struct {
 // the current slot in Unix seconds, and must never go back.
 func New(i int, pods []virtual.Resident, recording *track.Recording, slot func() int64) *Kubelet {
 	k := &Kubelet{mux: http.NewServeMux()}
-	page := newResourcePage(i, pods, time.Now())
+	page := newResourcePage(i, pods, recording, time.Now())
 	k.mux.HandleFunc("GET /metrics/resource", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8; escaping=underscores")
-		writeCompressed(w, r, page.append(nil, time.Now()))
+		writeCompressed(w, r, page.append(nil, page.measure(time.Now())))
 	})
 	k.mux.HandleFunc("GET /stats/summary", func(w http.ResponseWriter, r *http.Request) {
 		k.mu.Lock()

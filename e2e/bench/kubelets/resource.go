@@ -3,25 +3,32 @@ package kubelets
 import (
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A resourcePage writes a node's /metrics/resource, with the families, order and number format
-// of Kubernetes 1.36. The values are made up, and change with every request.
+// of Kubernetes 1.36. The values are made up, and change with every measurement.
 type resourcePage struct {
 	node       int
 	pods       []string // labels, "namespace=…,pod=…"
 	containers []string // labels, of the container first
 	began      time.Time
+
+	mu    sync.Mutex
+	track *track.Track // of the node, for the times of measurements
 }
 
 // began is when all containers have started, before now.
 const began = 36 * time.Hour
 
-func newResourcePage(node int, pods []virtual.Resident, now time.Time) *resourcePage {
+func newResourcePage(node int, pods []virtual.Resident, recording *track.Recording, now time.Time) *resourcePage {
 	d := &resourcePage{node: node, began: now.Add(-began)}
+	d.track = recording.NodeTrack(uint64(node), d.began.Unix())
 	for _, p := range pods {
 		pod := fmt.Sprintf("namespace=%q,pod=%q}", p.Namespace, p.Name)
 		d.pods = append(d.pods, "{"+pod)
@@ -32,7 +39,16 @@ func newResourcePage(node int, pods []virtual.Resident, now time.Time) *resource
 	return d
 }
 
-// append writes the answer of a moment.
+// measure returns the time of the values for a request that arrives now. They lag as in the recording, which the summary
+// follows too. Without that, metrics-server would seem to serve fresher values than from a real kubelet.
+func (d *resourcePage) measure(now time.Time) time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	measured, _ := d.track.Next(now.Unix())[0].Get(model.Measured)
+	return time.Unix(int64(measured), 0)
+}
+
+// append writes the values that were measured at a moment.
 func (d *resourcePage) append(b []byte, now time.Time) []byte {
 	at := now.UnixMilli()
 	up := now.Sub(d.began)

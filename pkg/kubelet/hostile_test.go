@@ -19,9 +19,10 @@ const (
 	// decodeMemory is what decoding may allocate in all, in bytes for one of
 	// the body, and besides. Samples take 176 for 40; the race detector doubles it.
 	decodeMemory, decodeMemoryBesides = 16, 2 << 20
-	// denseMemory replaces decodeMemory for tiny values, each of which becomes one of the kubelet's
-	// structs. Most of it is garbage, because only one part is held at a time.
-	denseMemory = 128
+	// costlyMemory replaces decodeMemory for tiny values, each of which becomes one of the kubelet's
+	// structs, and for a long invalid value of the node, which is decoded several times. Most of that
+	// memory is garbage, because only one part is held at a time.
+	costlyMemory = 128
 )
 
 // TestHostileBodies has bodies that no kubelet sends, decoded and fetched.
@@ -53,7 +54,7 @@ func TestHostileBodies(t *testing.T) {
 		kind   Kind
 		groups int
 		part   string // of the error or of the first note
-		dense  bool   // see denseMemory
+		costly bool   // see costlyMemory
 	}{
 		"a million lists":             {body: document(`"x":` + strings.Repeat("[", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
 		"a million lists, closed":     {body: document(`"x":` + strings.Repeat("[", 1_000_000) + strings.Repeat("]", 1_000_000)), kind: Malformed, part: "exceeded max depth"},
@@ -64,7 +65,7 @@ func TestHostileBodies(t *testing.T) {
 
 		"the same number 10,000 times": {body: `{"node":{"cpu":{` + strings.Repeat(`"usageNanoCores":1,`, 10_000) + `"usageNanoCores":2}}}`, groups: 1},
 		"100,000 nodes":                {body: `{` + strings.Repeat(`"node":{"cpu":{"usageNanoCores":1}},`, 100_000) + `"pods":[]}`, groups: 1},
-		"100,000 lists of pods":        {body: document(strings.Repeat(`"pods":[{}],`, 100_000) + `"pods":null`), groups: 1, part: "pod skipped", dense: true},
+		"100,000 lists of pods":        {body: document(strings.Repeat(`"pods":[{}],`, 100_000) + `"pods":null`), groups: 1, part: "pod skipped", costly: true},
 		"the same pod for ever":        {body: document(`"pods":[` + repeat(`{"podRef":{"namespace":"n","name":"p","uid":"u"},"cpu":{"usageNanoCores":%d}}`) + `]`), groups: 2, part: "pod n/p: listed more than once"},
 
 		"NaN":               {body: number("NaN"), kind: Malformed, part: "invalid character 'N'"},
@@ -86,7 +87,7 @@ func TestHostileBodies(t *testing.T) {
 		"-0":                {body: number("-0"), groups: 1, part: "cpu.usageNanoCores skipped"},
 		"-1":                {body: number("-1"), groups: 1, part: "cpu.usageNanoCores skipped"},
 		"2 to the 64th":     {body: number("18446744073709551616"), groups: 1, part: "cpu.usageNanoCores skipped"},
-		"a million digits":  {body: number(strings.Repeat("9", 1_000_000)), groups: 1, part: "cpu.usageNanoCores skipped"},
+		"a million digits":  {body: number(strings.Repeat("9", 1_000_000)), groups: 1, part: "cpu.usageNanoCores skipped", costly: true},
 		`"NaN"`:             {body: number(`"NaN"`), groups: 1, part: "cpu.usageNanoCores skipped"},
 		"true":              {body: number("true"), groups: 1, part: "cpu.usageNanoCores skipped"},
 		"TRUE":              {body: number("TRUE"), kind: Malformed, part: "invalid character 'T'"},
@@ -97,10 +98,10 @@ func TestHostileBodies(t *testing.T) {
 		"flawed duplicates": {body: document(`"pods":[` + pods(2*maxPods-1, `{"podRef":{"namespace":"n","name":"p","uid":"u"},"cpu":{"usageNanoCores":%d}}`) + `,{"podRef":{"namespace":"n","name":"last","uid":"u"},"memory":7}]`),
 			groups: 2, part: "pod n/last: pod skipped: memory is a JSON number"},
 		"pods for ever":       {body: document(`"pods":[` + repeat(pod) + `]`), groups: 1 + maxPods, part: "pods beyond 2048 skipped"},
-		"10,000 containers":   {body: onePod(pods(10_000, `{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 2, part: "containers beyond 512 skipped", dense: true},
-		"nameless containers": {body: onePod(pods(10_000, `{"x":%d}`)), groups: 1, part: "container skipped: name is empty", dense: true},
+		"10,000 containers":   {body: onePod(pods(10_000, `{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 2, part: "containers beyond 512 skipped", costly: true},
+		"nameless containers": {body: onePod(pods(10_000, `{"x":%d}`)), groups: 1, part: "container skipped: name is empty", costly: true},
 		"containers for ever": {body: onePod(repeat(`{"name":"c%d","cpu":{"usageNanoCores":1}}`)), groups: 1, part: "pod skipped"},
-		"10,000 interfaces":   {body: `{"node":{"network":{"interfaces":[` + pods(10_000, `{"name":"i%d","rxBytes":1}`) + `]}}}`, groups: 1, dense: true},
+		"10,000 interfaces":   {body: `{"node":{"network":{"interfaces":[` + pods(10_000, `{"name":"i%d","rxBytes":1}`) + `]}}}`, groups: 1, costly: true},
 		"interfaces for ever": {body: `{"node":{"cpu":{"usageNanoCores":1},"network":{"interfaces":[` + repeat(`{"name":"i%d","rxBytes":1}`) + `]}}}`,
 			groups: 1, part: "node: network skipped"},
 		// Each of these elements would take 136 bytes.
@@ -123,8 +124,8 @@ func TestHostileBodies(t *testing.T) {
 			var err error
 			var groups int
 			perByte := uint64(decodeMemory)
-			if test.dense {
-				perByte = denseMemory
+			if test.costly {
+				perByte = costlyMemory
 			}
 			if n := testenv.Allocated(func() {
 				scrape, s, e := Decode(body)

@@ -11,13 +11,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/unusable"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/traffic"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/growth"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -39,15 +36,13 @@ func alertLookback(resolution time.Duration) time.Duration {
 // alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
 type alerting struct {
 	manager    *alert.Manager
-	leaks      *trends.LeakSearch
+	leaks      *growth.LeakSearch
 	unusable   *unusable.Finder
 	notifier   *notify.Notifier
 	silences   *silence.Index
 	past       history.Reader
 	restored   func() bool
 	loadErrors func() []rule.Error
-	pages      []obs.Page
-	work       []func(context.Context)
 }
 
 // source returns the rules and alerts of a port. evaluator must enforce the policy.
@@ -64,47 +59,49 @@ func (c alerting) source(cfg alert.Config, policy query.Policy, evaluator alert.
 	return s
 }
 
-// wireAlerts constructs the components for alerts. requests is nil if scraping is off.
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, plane controlPlane, handover *changelog.Handover, requests *traffic.Checks, searches alert.Companion, ready func() error) (alerting, error) {
+// wireAlerts constructs the components for alerts, if they are on.
+func (w *wiring) wireAlerts() error {
+	cfg, rules, silences := &w.cfg, w.rules, w.silences
 	if rules == nil {
-		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
-		return alerting{}, nil
+		w.recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
+		return nil
 	}
-	notifier, err := notify.New(cfg.Alerts, kube.Notifications, silences, a.log, a.registry)
+	notifier, err := notify.New(cfg.Alerts, w.kube.Notifications, silences, w.log, w.registry)
 	if err != nil {
-		return alerting{}, err
+		return err
 	}
-	leaks := new(trends.LeakSearch)
+	leaks := new(growth.LeakSearch)
 	finder := new(unusable.Finder)
-	companions := []alert.Companion{leaks, searches}
+	companions := []alert.Companion{leaks, w.searches}
 	causes := []alert.Causes{finder}
-	if requests != nil {
-		companions = append(companions, requests.Failures)
-		causes = append(causes, requests)
-		cfg.PromQL.Journal.Add(requests.Supply)
+	if w.requests != nil {
+		companions = append(companions, w.requests.Failures)
+		causes = append(causes, w.requests)
+		cfg.PromQL.Journal.Add(w.requests.Supply)
 	}
 	manager := alert.New(cfg.Alerts, alert.Env{
-		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companions: companions, Causes: causes, APIServerDown: plane.isDown,
+		Rules: rules, Evaluator: w.evaluator, Objects: w.recorder, Store: w.kube.AlertStates, Notifiers: []alert.Notifier{notifier},
+		Recorder: history.NewWriter(w.recorder, silences), Companions: companions, Causes: causes, APIServerDown: w.plane.isDown,
 		Silenced: func(alert, annotations labels.Labels) bool { return silences.Find(alert, annotations) != nil },
-		Ready:    ready, TookOver: handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
-	}, a.log, a.registry)
+		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
+	}, w.log, w.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
-	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, kube, plane)) }
-	a.restored = manager.Restored
-	return alerting{
+	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, w.kube, w.plane)) }
+	w.run(reload, manager.Run, notifier.Run, heartbeats, findUnusable)
+	w.pages = append(w.pages, manager.Page(), notifier.Page())
+	w.restored = manager.Restored
+	w.alerting = alerting{
 		manager:    manager,
 		leaks:      leaks,
 		unusable:   finder,
 		notifier:   notifier,
 		silences:   silences,
-		past:       history.Reader{Log: a.fleet.Recorder},
-		restored:   func() bool { return a.restored() },
-		loadErrors: func() []rule.Error { return plane.loadErrors(rules) },
-		pages:      []obs.Page{manager.Page(), notifier.Page()},
-		work:       []func(context.Context){reload, manager.Run, notifier.Run, heartbeats, findUnusable},
-	}, nil
+		past:       history.Reader{Log: w.recorder},
+		restored:   func() bool { return w.restored() },
+		loadErrors: func() []rule.Error { return w.plane.loadErrors(rules) },
+	}
+	return nil
 }
 
 func unusableSources(rules *rule.Loader, manager *alert.Manager, kube Connection, plane controlPlane) unusable.Sources {

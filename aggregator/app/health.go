@@ -10,18 +10,21 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
-	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// wireJournal supplies Rollcall's own health to PromQL. sink may be nil.
-func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, plane controlPlane, sink *sqlsink.Sink, limits *forecast.Forecast) {
+// wireHealth supplies Rollcall's own health to PromQL, if alerts are on.
+func (w *wiring) wireHealth(context.Context) error {
+	if w.rules == nil {
+		return nil
+	}
+	j, alerts, sink := w.cfg.PromQL.Journal, w.alerting, w.sql
 	j.Begun = alerts.restored
 	j.Add(alerts.manager.Supply)
 	j.Add(alerts.unusable.Supply)
-	j.Add(lostHistory(a.fleet))
-	j.Add(retentionNeeds(limits))
-	j.Add(plane.supply)
+	j.Add(lostHistory(w.fleet))
+	j.Add(retentionNeeds(w.forecast))
+	j.Add(w.plane.supply)
 	j.Add(func(add func(labels.Labels, float64)) {
 		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(alerts.loadErrors())))
 		if sink != nil {
@@ -35,7 +38,11 @@ func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, ale
 			add(labels.FromStrings(model.MetricNameLabel, journal.NotificationsFailing, journal.ReceiverLabel, name), oneIf(fails))
 		}
 	})
-	a.work = append(a.work, func(ctx context.Context) { j.Run(ctx, interval) })
+	if w.services.Series != nil {
+		j.Add(w.services.Series)
+	}
+	w.run(func(ctx context.Context) { j.Run(ctx, w.cfg.Resolution) })
+	return nil
 }
 
 // lostHistory returns the supplier of the time that each node has lost in the last hour. The hour ends

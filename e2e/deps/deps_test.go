@@ -85,6 +85,8 @@ var layers = [][]string{
 	{"fleet"},
 	{"kube", "promql"},
 	{"alert", "pki", "sink"},
+	{"requests"},
+	{"report"},
 	{"api", "check"},
 	{"app"},
 	{"kubectl-rollcall"},
@@ -149,7 +151,7 @@ func TestProtocolsQueryThroughTheFleet(t *testing.T) {
 		if len(g.below(target)) == 0 {
 			t.Fatalf("there is no package %s: was it moved? Then move the rule", target)
 		}
-		for _, layer := range []string{"aggregator/api", "aggregator/promql", "aggregator/sink"} {
+		for _, layer := range []string{"aggregator/api", "aggregator/promql", "aggregator/report", "aggregator/requests", "aggregator/sink"} {
 			for _, p := range g.importers(layer, target) {
 				t.Errorf("%s imports %s", p, target)
 			}

@@ -21,7 +21,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	apiclient "github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"

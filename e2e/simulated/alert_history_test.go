@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 )
 
 // wantAlertHistory checks the history of each aggregator from the second minute on. A line has the form

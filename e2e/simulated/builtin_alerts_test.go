@@ -18,9 +18,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )

@@ -10,7 +10,7 @@ import (
 	prommodel "github.com/prometheus/common/model"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 )
 
 // A ruleGroup and a ruleSpec have Prometheus' format.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"

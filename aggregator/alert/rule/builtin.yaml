@@ -1,5 +1,5 @@
 # The built-in alerts. A link is a path of the page, to which builtin.go adds the address, the time and the alert.
-# Each alert has a chart in aggregator/api/alerts/charts.yaml.
+# Each alert has a chart in aggregator/report/alerts/charts.yaml.
 #
 # - Compare with a number directly on a selector, a function or an aggregation, so that only the offenders are returned.
 #   Put the rare condition on the left of "and" and "unless": the right side is then read only for its results.

@@ -25,7 +25,7 @@ groups:
       action: Change or remove the monitor, or grant what it needs. Read the reason for each endpoint with kubectl rollcall targets.
       link: /targets
 
-# Package traffic runs the checks behind these series, which include the wait, and adds their figures to the descriptions.
+# Package requests runs the checks behind these series, which include the wait, and adds their figures to the descriptions.
 - name: requests
   rules:
   - alert: WorkloadRequestsFailing

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 )
 
 // pastWindow is the default period of a replay and of the history, and the agents' default retention.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"

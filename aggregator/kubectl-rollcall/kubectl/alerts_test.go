@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"

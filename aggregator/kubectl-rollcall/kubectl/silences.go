@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/state"

@@ -14,7 +14,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"

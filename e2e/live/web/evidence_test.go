@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 )
 
 // testAlertLinks follows the link of each built-in alert. TestBuiltinAlertsAndProblems in e2e/simulated checks that the

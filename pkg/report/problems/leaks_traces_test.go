@@ -45,7 +45,7 @@ func minutesAsLeak(trace []float64, stretch int, last *state.Termination) (minut
 	at := int64(now)
 	for samples := range slices.Chunk(trace, growth.Step/15/stretch) {
 		at += growth.Step
-		if at <= now+2*growth.Step { // The start-up and the least rise are those of the package trends.
+		if at <= now+2*growth.Step { // The start-up and the least rise are those of the package aggregator/report/growth.
 			continue
 		}
 		used := slices.Min(samples)

@@ -1,0 +1,84 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/capacity"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/event"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/growth"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/health"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/namespace"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/problem"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/workload"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/workload/throttling"
+	"github.com/rollcall-metrics/rollcall/aggregator/requests"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+)
+
+// wireChecks constructs the searches that run in the background, and the alerts.
+func (w *wiring) wireChecks(context.Context) error {
+	if w.scraping != nil {
+		w.requests = requests.NewChecks(requests.Config{
+			Inputs: w.requestInputs(w.all), Events: event.Source{Fleet: w.all}, Revisions: w.workloads(w.all),
+			Batch: w.evaluator.Batch, Metrics: w.scraping.Catalog().NamesByNamespace, Ready: w.canQuery, Log: w.log,
+		})
+		w.run(w.requests.Failures.Run, w.requests.Rollouts.Run)
+	}
+	w.searches = &problem.Search{Batch: w.evaluator.Batch}
+	return w.wireAlerts()
+}
+
+// reports returns the handler of /api/v1 for the fleet of a port.
+func (w *wiring) reports(source *fleet.Scoped) http.Handler {
+	cfg := &w.cfg
+	workloads := w.workloads(source)
+	inputs := w.requestInputs(source)
+	growing := &growth.Source{Policy: source.Policy(), Evaluator: w.evaluator.WithFleet(source), Logs: source, Search: w.alerting.leaks}
+	problems := &problem.Source{
+		Fleet: source, Search: w.searches, Leaks: growing, Alerts: w.alerts(source), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts, Onsets: growing,
+	}
+	overview := &health.Source{Facts: problems, Fleet: source}
+	if w.scraping != nil {
+		problems.Requests = w.requests
+		overview.Traffic = requests.NewCurrent(w.requests, inputs)
+	}
+	return apiv1.New(apiv1.Config{
+		Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: w.kube.Allocatable,
+		Retention: w.inventory.Retention, HistoryStart: w.fleet.HistoryStart,
+
+		Capacities: &capacity.Source{Fleet: source, Memory: w.fanout.Memory()},
+		Events:     event.Source{Fleet: source},
+		Health:     overview,
+		Problems:   problems,
+		Rankings:   workloads,
+		States:     workloads,
+		Sums:       &namespace.Source{Fleet: source, Memory: w.fanout.Memory()},
+		Trends:     growing,
+		Workloads:  &requests.Source{Workloads: workloads, Revisions: workloads, Inputs: inputs},
+	}, source)
+}
+
+func (w *wiring) workloads(source *fleet.Scoped) *workload.Source {
+	return &workload.Source{
+		Policy: source.Policy(), Fleet: source, Memory: w.fanout.Memory(), Throttling: throttling.Reader{Fleet: source}, Nodes: w.kube.Objects, Objects: source,
+	}
+}
+
+func (w *wiring) requestInputs(source *fleet.Scoped) requests.Inputs {
+	trusted := append([]string{monitor.SystemNamespace}, w.cfg.Alerts.Rules.TrustedNamespaces...)
+	in := requests.Inputs{Objects: w.kube.Serving, Trusted: trusted, Shares: source.Policy().Shares}
+	if w.scraping != nil {
+		in.Store = requests.Evaluated{Evaluator: w.evaluator.WithFleet(source)}
+	}
+	return in
+}
+
+// alerts returns the rules and alerts for the fleet of a port.
+func (w *wiring) alerts(source *fleet.Scoped) *alerts.Source {
+	return w.alerting.source(w.cfg.Alerts, source.Policy(), w.evaluator.WithFleet(source), &w.replays, w.inventory.Oldest)
+}

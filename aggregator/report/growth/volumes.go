@@ -1,0 +1,181 @@
+package growth
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
+)
+
+// leastOfCapacity is the smallest rise of a volume's usage that counts, as a share of its capacity.
+const leastOfCapacity = 0.005
+
+const claimLabel = "persistentvolumeclaim"
+
+// A family has the metrics of one kind of volume.
+type family struct {
+	// owner and name are the labels that identify a volume.
+	owner, name                             string
+	always                                  model.Matchers
+	capacity, available, inodes, freeInodes string
+}
+
+var (
+	claims = &family{
+		owner: model.NamespaceLabel, name: claimLabel,
+		capacity: "kubelet_volume_stats_capacity_bytes", available: "kubelet_volume_stats_available_bytes",
+		inodes: "kubelet_volume_stats_inodes", freeInodes: "kubelet_volume_stats_inodes_free",
+	}
+	// As in the built-in alerts, file systems exclude images and those in memory.
+	fileSystems = &family{
+		owner: model.NodeLabel, name: "mountpoint", always: model.Matchers{model.Not(model.Matching("fstype", "tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"))},
+		capacity: "node_filesystem_size_bytes", available: "node_filesystem_avail_bytes",
+		inodes: "node_filesystem_files", freeInodes: "node_filesystem_files_free",
+	}
+)
+
+// by aggregates the series of each volume. Several nodes may mount a claim.
+func (f *family) by(operator, series string) string {
+	return fmt.Sprintf("%s by (%s, %s) (%s)", operator, f.owner, f.name, series)
+}
+
+// A volume is a result with the labels of its series.
+type volume struct {
+	apiv1.Volume
+	family *family
+	labels labels.Labels
+	inodes float64
+}
+
+// Volumes implements [apiv1.Trends].
+func (s *Source) Volumes(ctx context.Context, q apiv1.TrendRequest) (apiv1.VolumeList, coverage.Coverage, error) {
+	grant, err := s.Policy.Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: q.Namespace})
+	if err = cmp.Or(err, grant.Refusal); err != nil {
+		return apiv1.VolumeList{}, coverage.Coverage{}, err
+	}
+	r := s.newReader(q.At, q.Timeout)
+	all := r.selectVolumes(ctx, q)
+	slices.SortFunc(all, func(a, b *volume) int {
+		return cmp.Or(cmp.Compare(max(b.Used, b.InodesUsed), max(a.Used, a.InodesUsed)), labels.Compare(a.labels, b.labels))
+	})
+	listed := all[:min(len(all), q.Limit)]
+	r.addGrowth(ctx, claims, listed)
+	r.addGrowth(ctx, fileSystems, listed)
+	list := apiv1.VolumeList{Volumes: []apiv1.Volume{}, Total: len(all)}
+	for _, v := range listed {
+		list.Volumes = append(list.Volumes, v.Volume)
+	}
+	covered, err := r.finish()
+	grant.Redact(&covered)
+	return list, covered, err
+}
+
+// selectVolumes returns the volumes of a request, without their growth.
+func (r *reader) selectVolumes(ctx context.Context, q apiv1.TrendRequest) []*volume {
+	var of model.Matchers
+	if q.Namespace != "" {
+		of = of.With(model.Equal(model.NamespaceLabel, q.Namespace))
+	}
+	if q.Node != "" {
+		of = of.With(model.Equal(model.NodeLabel, q.Node))
+	}
+	if len(q.Pods) > 0 {
+		return r.claimsOfPods(ctx, q, of)
+	}
+	all := r.volumes(ctx, claims, of)
+	if q.Namespace == "" {
+		all = append(all, r.volumes(ctx, fileSystems, of)...)
+	}
+	return all
+}
+
+func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of model.Matchers) []*volume {
+	mounts := ofPods(q.Pods).Selector("kube_pod_spec_volumes_persistentvolumeclaims_info")
+	mounted := map[labels.Labels]bool{}
+	var namespaces, names []string
+	for l := range r.values(ctx, fmt.Sprintf("group by (namespace, pod, %s) (%s)", claimLabel, mounts)) {
+		if slices.Contains(q.Pods, podOf(l)) {
+			mounted[l.MatchLabels(true, model.NamespaceLabel, claimLabel)] = true
+			namespaces, names = append(namespaces, l.Get(model.NamespaceLabel)), append(names, l.Get(claimLabel))
+		}
+	}
+	if len(mounted) == 0 {
+		return nil
+	}
+	all := r.volumes(ctx, claims, of.With(model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(claimLabel, names...)))
+	return slices.DeleteFunc(all, func(v *volume) bool { return !mounted[v.labels] })
+}
+
+// volumes returns the current values of a family's volumes.
+func (r *reader) volumes(ctx context.Context, f *family, of model.Matchers) (all []*volume) {
+	of = slices.Concat(of, f.always)
+	capacities := r.values(ctx, f.by("max", of.Selector(f.capacity)))
+	if len(capacities) == 0 {
+		return nil
+	}
+	available := r.values(ctx, f.by("min", of.Selector(f.available)))
+	inodes := r.values(ctx, f.by("max", of.Selector(f.inodes)))
+	freeInodes := r.values(ctx, f.by("min", of.Selector(f.freeInodes)))
+	var raw map[labels.Labels]float64
+	if f == claims { // A raw block volume has neither available nor used bytes.
+		raw = r.values(ctx, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
+	}
+	for l, capacity := range capacities {
+		free, known := available[l]
+		if _, unused := raw[l]; !known || capacity == 0 || unused && free == 0 {
+			continue
+		}
+		v := &volume{family: f, labels: l, Volume: apiv1.Volume{
+			Namespace: l.Get(model.NamespaceLabel), Node: l.Get(model.NodeLabel), Name: l.Get(f.name),
+			Capacity: uint64(capacity), Available: uint64(free), Used: usedShare(free, capacity),
+		}}
+		if free, known := freeInodes[l]; known && inodes[l] > 0 {
+			v.inodes, v.InodesUsed = inodes[l], usedShare(free, inodes[l])
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+func usedShare(free, total float64) float64 { return max(0, 1-free/total) }
+
+// addGrowth sets the growth of those volumes that belong to a family.
+func (r *reader) addGrowth(ctx context.Context, f *family, all []*volume) {
+	all = slices.DeleteFunc(slices.Clone(all), func(v *volume) bool { return v.family != f })
+	if len(all) == 0 {
+		return
+	}
+	var owners, names []string
+	for _, v := range all {
+		owners, names = append(owners, v.labels.Get(f.owner)), append(names, v.Name)
+	}
+	of := f.always.With(model.AnyOf(f.owner, owners...), model.AnyOf(f.name, names...))
+	used := func(total, free string) map[labels.Labels][]growth.Point {
+		text := f.by("max", "max_over_time("+overStep(of, total)+")") + " - " + f.by("max", "max_over_time("+overStep(of, free)+")")
+		return r.points(ctx, text, r.at.Add(-growth.History*time.Second))
+	}
+	space, inodes := used(f.capacity, f.available), used(f.inodes, f.freeInodes)
+	var everFree map[labels.Labels]float64
+	if slices.ContainsFunc(all, func(v *volume) bool { return v.InodesUsed == 1 }) {
+		everFree = r.values(ctx, f.by("max", "max_over_time("+of.Selector(f.freeInodes)+"[1d])"))
+	}
+	for _, v := range all {
+		v.Growth = growth.Find(space[v.labels], leastOfCapacity*float64(v.Capacity), float64(v.Capacity))
+		// Some file systems without a limit report their files as the total, and 0 as free.
+		if v.InodesUsed == 1 && everFree[v.labels] == 0 {
+			v.InodesUsed = 0
+		}
+		if v.InodesUsed > 0 {
+			v.InodeGrowth = growth.Find(inodes[v.labels], leastOfCapacity*v.inodes, v.inodes)
+		}
+	}
+}

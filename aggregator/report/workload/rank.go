@@ -1,0 +1,127 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// Rank implements [apiv1.Rankings].
+func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top.Ranking, *coverage.Coverage)) (err error) {
+	if q.Selector != (apiv1.PodSelector{}) {
+		q.Selection = &workload.Selection{Period: q.Period, Workload: q.Selector.Workload}
+		if q.Selection.Labels, err = parseSelector(q.Selector.Labels); err != nil {
+			return err
+		}
+	}
+	if q.NeedsStates() {
+		if err := s.check(ctx, q.Namespace); err != nil {
+			return err
+		}
+	}
+	deadline := time.Now().Add(q.Timeout)
+	err = s.rank(ctx, q, deadline, respond)
+	if errors.Is(err, fleet.ErrCacheConflict) {
+		err = s.rank(fleet.Uncached(ctx), q, deadline, respond)
+	}
+	_, isTooLarge := errors.AsType[*budget.TooLargeError](err)
+	hasBounds := q.Of == top.Namespaces || q.Of == top.Workloads
+	if isTooLarge && hasBounds {
+		q.MeansOnly = true
+		err = s.rank(fleet.Uncached(ctx), q, deadline, respond)
+	}
+	if large, ok := errors.AsType[*budget.TooLargeError](err); ok {
+		return query.Errorf(query.Invalid, "the ranking needs more than %s of memory, the budget of one query: use a lower limit, a longer step or a namespace", obs.Bytes(large.Limit))
+	}
+	return err
+}
+
+// rank computes a ranking within the memory budget.
+func (s *Source) rank(ctx context.Context, q apiv1.TopRequest, deadline time.Time, respond func(*top.Ranking, *coverage.Coverage)) error {
+	account, err := s.Memory.Open(ctx, 0, time.Until(deadline)/2)
+	if err != nil {
+		return err
+	}
+	defer account.Close()
+	var ranking *top.Ranking
+	var covered coverage.Coverage
+	err = account.Do(ctx, time.Until(deadline)/2, func(ctx context.Context) (err error) {
+		ranking, err = top.Rank(q.Request, s.runner(ctx, &q, deadline, &covered), account.Reserve)
+		return cmp.Or(err, ctx.Err())
+	})
+	if err != nil {
+		return err
+	}
+	if !q.NeedsStates() {
+		if q.Of != top.Nodes {
+			ranking.StatesError = covered.UnwatchedText()
+		}
+		covered.Unwatched = nil
+	}
+	if s.endsNow(q.To) {
+		s.addReadiness(ctx, &q, ranking)
+	}
+	respond(ranking, &covered)
+	return nil
+}
+
+// probe runs an operation with probes. A failure does not change the coverage, because the first run has
+// counted all samples, and the ranking reports the peaks that remain uncertain.
+func (s *Source) probe(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) error {
+	if timeout <= 0 {
+		return top.ErrIncomplete
+	}
+	covered, err := s.Fleet.ParallelStates(ctx, q, timeout, add)
+	if err != nil || !covered.AllResponded() {
+		return top.ErrIncomplete
+	}
+	return nil
+}
+
+// runner returns a runner for the fleet that keeps the coverage of its runs in covered.
+func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.Time, covered *coverage.Coverage) top.Runner {
+	return func(o *top.Operation, nodes []string, add func(string, []byte) error) (err error) {
+		f := state.Filter{Period: q.Period, Kinds: []state.Kind{state.KindPod}, Namespace: q.Namespace}
+		if q.Of == top.Nodes {
+			f.Kinds = []state.Kind{state.KindNode}
+		}
+		if q.Node != "" {
+			f.Where = f.Where.And(model.NodeLabel, []string{q.Node})
+		}
+		if q.Text == "" || q.NeedsStates() {
+			f = scheduled(f)
+		}
+		if nodes == nil { // A quarter of the time is left for a second run.
+			*covered, err = s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
+			return err
+		}
+		f.Where = f.Where.And(model.NodeLabel, nodes)
+		if len(o.Probes) > 0 {
+			// An eighth of the time is left for the response.
+			return s.probe(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)-q.Timeout/8, add)
+		}
+		second, err := s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
+		if !second.AllResponded() {
+			var both coverage.Union
+			both.Add(covered)
+			both.Add(&second)
+			all := both.Coverage()
+			all.Asked, all.LeftOut = covered.Asked, covered.LeftOut
+			*covered = all
+		}
+		return err
+	}
+}

@@ -1,0 +1,91 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// pushReach is how long a running pod counts as a sender after its last push, in seconds. Unlike [outageReach], it needs
+// samples. A collector that is down has raised its own alert by then.
+const pushReach = 3600
+
+// pushers are the sorted running pods that have pushed metrics of requests to a collector. A pod has no series up of its
+// own, and a team cannot see the collector's, so only the end of its series shows an outage.
+type pushers struct{ current, silent []string }
+
+// pushersAt returns the pushers at the end of a period. It covers the namespace if w is nil.
+func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) pushers {
+	scope := func(metric string) model.Matchers {
+		ms := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, metric)...), model.Equal(senderNamespaceLabel, namespace)}
+		if w != nil {
+			ms = ms.With(model.Matching(senderPodLabel, podPattern(w)))
+		}
+		return ms
+	}
+	byPod := func(text string) string { return aggregation("group", []string{senderPodLabel}, text) }
+	var earlier, present []string
+	for _, c := range conventions {
+		if metric := c.requests(); c.mayBeRelayed && r.mayReport(namespace, metric) {
+			earlier = append(earlier, byPod(over("present_over_time", scope(metric), metric, pushReach)))
+			present = append(present, byPod(scope(metric).Selector(metric)))
+		}
+	}
+	all := r.runningSenders(ctx, namespace, earlier, p)
+	if len(all) == 0 {
+		return pushers{}
+	}
+	// A process that has restarted pushes its resource before its first request.
+	present = append(present, byPod(scope(infoMetric).Selector(infoMetric)))
+	current := r.runningSenders(ctx, namespace, present, p)
+	var found pushers
+	for _, pod := range all {
+		if _, isCurrent := slices.BinarySearch(current, pod); isCurrent {
+			found.current = append(found.current, pod)
+		} else {
+			found.silent = append(found.silent, pod)
+		}
+	}
+	return found
+}
+
+// runningSenders returns the sorted running pods in the results of any of some expressions.
+func (r *reader) runningSenders(ctx context.Context, namespace string, expressions []string, p period.Period) (pods []string) {
+	if len(expressions) == 0 {
+		return nil
+	}
+	r.withoutLacks(func() {
+		for _, series := range r.query(ctx, strings.Join(expressions, " or "), p, 1) {
+			if pod := series.Metric.Get(senderPodLabel); r.Objects.IsActive(namespace, pod) {
+				pods = append(pods, pod)
+			}
+		}
+	})
+	slices.Sort(pods)
+	return pods
+}
+
+// outageOf judges the pushers of one workload.
+func (all pushers) outageOf(w *apiv1.Workload) outage {
+	if len(all.silent) == 0 {
+		return outage{}
+	}
+	isOwn := model.Matching(senderPodLabel, podPattern(w)).Matches
+	i := slices.IndexFunc(all.silent, isOwn)
+	if i < 0 {
+		return outage{}
+	}
+	found := outage{isTotal: !slices.ContainsFunc(all.current, isOwn)}
+	extent := "counted only in part"
+	if found.isTotal {
+		extent = "unknown"
+	}
+	const text = "the requests of %s/%s are %s, because the pod %s has stopped pushing its metrics, or its collector is down"
+	found.clause = fmt.Sprintf(text, w.Namespace, w.Name, extent, all.silent[i])
+	return found
+}

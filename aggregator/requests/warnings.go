@@ -1,0 +1,42 @@
+package requests
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+// maxNamedOutages limits the workloads whose outages one response describes.
+const maxNamedOutages = 3
+
+// warningsOf returns the warnings of a response: the first outages, and one lack for each reason.
+func warningsOf(outages, lacks []string) []string {
+	var warnings []string
+	warnings = append(warnings, outages[:min(len(outages), maxNamedOutages)]...)
+	if more := len(outages) - maxNamedOutages; more > 0 {
+		warnings = append(warnings, "targets are also down in "+obs.Count(more, "other workload"))
+	}
+	return append(warnings, foldLacks(lacks)...)
+}
+
+// foldLacks keeps the first lack of each reason, which follows its last colon. Each query reports the same fault with its own
+// targets and times.
+func foldLacks(lacks []string) (folded []string) {
+	reasonOf := func(lack string) string { return lack[strings.LastIndex(lack, ": ")+1:] }
+	counts := map[string]int{}
+	for _, lack := range lacks {
+		counts[reasonOf(lack)]++
+	}
+	for _, lack := range lacks {
+		count := counts[reasonOf(lack)]
+		delete(counts, reasonOf(lack))
+		switch {
+		case count == 1:
+			folded = append(folded, lack)
+		case count > 1:
+			folded = append(folded, fmt.Sprintf("%s (and %s)", lack, obs.Count(count-1, "similar gap")))
+		}
+	}
+	return folded
+}

@@ -125,7 +125,7 @@ func TestOrder(t *testing.T) {
 			f.until(212)
 			f.expect("shop/cart", "app 100m 64Mi @90 10s")
 			f.until(242)
-			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet")
+			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it")
 		},
 		"an older one after a newer one": func(f *fleet) {
 			app := f.run(f.node(), "shop/cart/1", "app")[0]

@@ -129,7 +129,7 @@ func TestKubeletsBodies(t *testing.T) {
 		}
 	}
 	const tooOld = "none: node node-1: stale (kubelet …"
-	const podSkipped = "none: the kubelet of node node-1 has not measured it yet"
+	const podSkipped = "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it"
 	for name, c := range map[string]struct {
 		answer        answer
 		soon, minutes string

@@ -22,7 +22,7 @@ func TestPlaces(t *testing.T) {
 			f.expect("shop/db-0", "db 900m 512Mi @80 20s")
 			f.until(101)
 			f.run(next, "shop/db-0/2", "db")[0].uses(usage{50 * milli, 32 * mebi})
-			f.expect("shop/db-0", "none: the kubelet of node node-2 has not measured it yet")
+			f.expect("shop/db-0", "none: the kubelet of node node-2 has not measured it yet, or reports an invalid value for it")
 			f.until(122)
 			f.expect("shop/db-0", "none: container db: its CPU was measured only once so far")
 			f.until(137) // the old one is still reported
@@ -109,7 +109,7 @@ func TestPlaces(t *testing.T) {
 			f.expect("shop/cart", "app 100m 64Mi @90 10s")
 			app.end()
 			f.until(122)
-			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet")
+			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it")
 			f.forget("shop/cart")
 			f.expect("shop/cart", "none: there is no running pod of that name")
 		},
@@ -149,7 +149,7 @@ func TestContainers(t *testing.T) {
 			f.tell(f.node(), "shop/cart/1")
 			f.begin()
 			f.until(92)
-			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet")
+			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it")
 		},
 		"one that has ended": func(f *fleet) {
 			all := f.run(f.node(), "shop/cart/1", "app", "migrate")

@@ -45,7 +45,7 @@ func TestRestarts(t *testing.T) {
 			app.uses(usage{400 * milli, 16 * mebi})
 			app.change(func() { app.schedule = schedule{30, 12} })
 			f.until(107) // the kubelet has nothing to say of it
-			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet")
+			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it")
 			f.until(122) // since its start
 			f.expect("shop/cart", "app 400m 16Mi @102 10s")
 			f.until(137)
@@ -95,7 +95,7 @@ func TestRestarts(t *testing.T) {
 			f.until(115)
 			app.saying(set(model.CPU, 0))
 			f.until(122)
-			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet")
+			f.expect("shop/cart", "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it")
 			f.until(137)
 			f.expect("shop/cart", "app 100m 64Mi @120 30s")
 		},

@@ -25,7 +25,7 @@ func TestSamples(t *testing.T) {
 	t.Parallel()
 	const (
 		asEver   = "app 100m 64Mi @120 10s"
-		nothing  = "none: the kubelet of node node-1 has not measured it yet"
+		nothing  = "none: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it"
 		noTime   = "none: container app: the kubelet does not report when it was measured"
 		noMemory = "none: container app: the kubelet does not say how much memory it uses"
 	)

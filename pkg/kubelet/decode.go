@@ -55,10 +55,12 @@ type decoder struct {
 
 	node           model.Sample
 	nodeInterfaces []string // see [distinctiveInterfaces]
-	pods           []podEntry
-	morePods       int // beyond maxPods
-	volumes        []model.PodSamples
-	moreVolumes    int // beyond maxVolumes
+	// hasInvalidNetwork is set if a part of the node's network was skipped, so that nodeInterfaces may lack some.
+	hasInvalidNetwork bool
+	pods              []podEntry
+	morePods          int // beyond maxPods
+	volumes           []model.PodSamples
+	moreVolumes       int // beyond maxVolumes
 }
 
 // readDocument reads the whole body.
@@ -110,6 +112,7 @@ func (d *decoder) decodeNode(s *stream) *stats.NodeStats {
 		if err == nil {
 			continue
 		}
+		d.hasInvalidNetwork = d.hasInvalidNetwork || strings.EqualFold(name, "network")
 		var fields map[string]json.RawMessage
 		if json.Unmarshal(value, &fields) != nil || len(fields) == 0 {
 			d.notes.add(place{}, "%s skipped: %s", sanitize(name), describeInvalid(err))

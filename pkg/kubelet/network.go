@@ -156,6 +156,15 @@ func distinctiveInterfaces(node *stats.NetworkStats) []string {
 	return names
 }
 
+// mayUseHostNetwork is like [usesHostNetwork]. If the node's interfaces are unknown, it is true of each pod that has
+// a distinctive one.
+func (d *decoder) mayUseHostNetwork(pod *stats.NetworkStats) bool {
+	if d.hasInvalidNetwork && len(d.nodeInterfaces) == 0 {
+		return slices.ContainsFunc(pod.Interfaces, isDistinctive)
+	}
+	return usesHostNetwork(pod, d.nodeInterfaces)
+}
+
 // usesHostNetwork reports whether a pod has most of the node's distinctive interfaces. A majority
 // suffices, because interfaces come and go between two measurements. If the node has only eth0, a pod
 // in the host network is indistinguishable from a pod that causes nearly all of the node's traffic.

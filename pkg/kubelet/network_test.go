@@ -1,8 +1,11 @@
 package kubelet
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // TestInterfaceNames has the names that interfaces get from Linux, from systemd
@@ -26,5 +29,24 @@ func TestInterfaceNames(t *testing.T) {
 				t.Errorf("%s: %+v, want %+v", name, got, want)
 			}
 		}
+	}
+}
+
+func TestInvalidInterfaceOfTheNodeGivesNoPodItsTraffic(t *testing.T) {
+	const body = `{"node":{"network":{"interfaces":[{"name":"ens5","rxBytes":900,"txBytes":900},{"name":"ens6","rxBytes":-1}]}},"pods":[
+		{"podRef":{"namespace":"n","name":"host","uid":"1"},"cpu":{"usageNanoCores":1},"network":{"interfaces":[{"name":"ens5","rxBytes":900,"txBytes":900}]}},
+		{"podRef":{"namespace":"n","name":"own","uid":"2"},"cpu":{"usageNanoCores":1},"network":{"interfaces":[{"name":"eth0","rxBytes":5,"txBytes":5}]}}]}`
+	scrape, skipped, err := Decode([]byte(body))
+	if err != nil || len(skipped) != 1 {
+		t.Fatalf("skipped %q: %v", skipped, err)
+	}
+	var withTraffic []string
+	for _, g := range scrape.Groups {
+		if _, ok := g.Samples[0].Get(model.NetworkRx); ok {
+			withTraffic = append(withTraffic, g.Pod.Name)
+		}
+	}
+	if !slices.Equal(withTraffic, []string{"own"}) {
+		t.Errorf("these pods have traffic: %q", withTraffic)
 	}
 }

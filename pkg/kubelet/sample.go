@@ -46,7 +46,7 @@ func (d *decoder) podSample(where place, pod *stats.PodStats) model.Sample {
 	b := sampleBuilder{notes: &d.notes, where: where}
 	b.setUsage(pod.StartTime, pod.CPU, pod.Memory, pod.IO, pod.Swap)
 	// The counters of a pod in the host network would count the whole node's traffic.
-	if pod.Network != nil && !usesHostNetwork(pod.Network, d.nodeInterfaces) {
+	if pod.Network != nil && !d.mayUseHostNetwork(pod.Network) {
 		b.setNetwork(pod.Network, pod.Network.Interfaces)
 	}
 	if pod.EphemeralStorage != nil {

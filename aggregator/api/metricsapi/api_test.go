@@ -175,7 +175,7 @@ func TestNotFound(t *testing.T) {
 	for path, text := range map[string]string{
 		"namespaces/shop/pods/none":    `podmetrics.metrics.k8s.io "shop/none" not found: there is no running pod of that name`,
 		"namespaces/shop/pods/till":    `podmetrics.metrics.k8s.io "shop/till" not found: node node-3: timeout (no answer within 1.5s)`,
-		"namespaces/shop/pods/younger": `podmetrics.metrics.k8s.io "shop/younger" not found: the kubelet of node node-1 has not measured it yet`,
+		"namespaces/shop/pods/younger": `podmetrics.metrics.k8s.io "shop/younger" not found: the kubelet of node node-1 has not measured it yet, or reports an invalid value for it`,
 		"namespaces/shop/pods/moved":   `podmetrics.metrics.k8s.io "shop/moved" not found: the kubelet of node node-2 still reports another pod of that name, with UID uid-moved instead of uid-of-another`,
 		"namespaces/shop/pods/half":    `podmetrics.metrics.k8s.io "shop/half" not found: container log: its CPU was measured only once so far`,
 		"namespaces/shop/pods/growing": `podmetrics.metrics.k8s.io "shop/growing" not found: container log has started, and was not measured yet`,

@@ -69,7 +69,7 @@ func (f *Fleet) whyPod(view *snapshot.View, p *pods.Pod) string {
 				return fmt.Sprintf("the kubelet of node %s still reports another pod of that name, with UID %s instead of %s", p.Node, names.UID, p.UID)
 			}
 		}
-		return fmt.Sprintf("the kubelet of node %s has not measured it yet", p.Node)
+		return fmt.Sprintf("the kubelet of node %s has not measured it yet, or reports an invalid value for it", p.Node)
 	}
 	return f.whyNode(view, p.Node)
 }

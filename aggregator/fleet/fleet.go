@@ -50,7 +50,7 @@ type Expected interface {
 type Fanout interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 	BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
-	Reserve() *fanout.Reserved
+	Reserve(class fanout.Class) *fanout.Reserved
 	FewNodes() int
 }
 

@@ -25,7 +25,9 @@ type Reserved struct {
 }
 
 // Reserve returns a new share of the fan-out.
-func (s *Scoped) Reserve() *Reserved { return &Reserved{s.fleet, s.policy, s.fleet.Fanout.Reserve()} }
+func (s *Scoped) Reserve() *Reserved {
+	return &Reserved{s.fleet, s.policy, s.fleet.Fanout.Reserve(fanout.Dashboard)}
+}
 
 // Plan returns the node periods that hold samples of the named pods between two slots, in Unix seconds. If
 // namespace is empty, the names are those of nodes. Plan returns nodes of the given view, and departed

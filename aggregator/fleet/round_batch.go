@@ -36,9 +36,9 @@ type batchShares struct {
 func (f *Fleet) shares() *batchShares {
 	s := &f.batchShares
 	s.once.Do(func() {
-		s.rounds = f.Fanout.Reserve()
-		s.longRounds = f.Fanout.Reserve()
-		s.further = f.Fanout.Reserve()
+		s.rounds = f.Fanout.Reserve(fanout.Rules)
+		s.longRounds = f.Fanout.Reserve(fanout.Rules)
+		s.further = f.Fanout.Reserve(fanout.Rules)
 	})
 	return s
 }

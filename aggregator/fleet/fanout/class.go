@@ -1,13 +1,17 @@
 package fanout
 
-// A priority separates the circuit breakers of queries. A failure opens a node's breaker for the priority of the
-// request and for all lower ones. A client's heavy query therefore cannot make the snapshot skip a node, whereas a
-// node that fails the snapshot delays no client.
-type priority int
+// A Class separates the circuit breakers of queries, so that no heavy query makes another class skip a node.
+type Class int
 
 const (
-	clientPriority   priority = iota // [Fanout.Begin] and [Fanout.BeginLong]
-	reservedPriority                 // [Reserved]
-	snapshotPriority                 // [Fanout.Do]
-	priorities
+	clients Class = iota // [Fanout.Begin] and [Fanout.BeginLong]
+	// Rules and Dashboard are the classes of a [Reserved].
+	Rules
+	Dashboard
+	snapshot // [Fanout.Do]
+	classes
 )
+
+// opens reports whether a failure in class c opens the node's breaker for another class. Any failure spares clients the wait for
+// that node. The snapshot's requests are so light that their failures count for all.
+func (c Class) opens(other Class) bool { return other == c || other == clients || c == snapshot }

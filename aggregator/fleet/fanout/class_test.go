@@ -2,6 +2,7 @@ package fanout
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,19 +10,19 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// outcomeAt sends a query of some priority to the nodes a and b, and returns the result of a.
-func (r *round) outcomeAt(p priority, timeout time.Duration) Result {
+// outcomeAt sends a query of some class to the nodes a and b, and returns the result of a.
+func (r *round) outcomeAt(p Class, timeout time.Duration) Result {
 	r.t.Helper()
 	request := func(ctx context.Context, i int, reserve func(int) bool) error {
 		_, err := r.nodes.Select(ctx, r.all[i], reserve)
 		return err
 	}
-	if p == snapshotPriority {
+	if p == snapshot {
 		return r.f.Do(r.t.Context(), r.all, timeout, request)[0]
 	}
 	begin := r.f.Begin
-	if p == reservedPriority {
-		begin = r.f.Reserve().Begin
+	if p != clients {
+		begin = r.f.Reserve(p).Begin
 	}
 	q, err := begin(r.t.Context(), len(r.all), timeout)
 	if err != nil {
@@ -31,16 +32,22 @@ func (r *round) outcomeAt(p priority, timeout time.Duration) Result {
 	return q.Do(r.t.Context(), r.all, request)[0]
 }
 
-func TestFailureOpensNoBreakerOfHigherPriority(t *testing.T) {
-	for failed := range priorities {
-		for next := range priorities {
+func TestFailureOpensOnlySomeBreakers(t *testing.T) {
+	skipping := map[Class][]Class{
+		clients:   {clients},
+		Rules:     {clients, Rules},
+		Dashboard: {clients, Dashboard},
+		snapshot:  {clients, Rules, Dashboard, snapshot},
+	}
+	for failed := range classes {
+		for next := range classes {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRound(t, Config{}, "a", "b")
 				r.nodes.set("a", hang())
 				r.outcomeAt(failed, usualTimeout)
 				r.nodes.set("a", nil)
-				if got, want := r.outcomeAt(next, usualTimeout).Asked, next > failed; got != want {
-					t.Errorf("after a failure at priority %d, a query at %d has queried the node: %t, want %t", failed, next, got, want)
+				if got, want := r.outcomeAt(next, usualTimeout).Asked, !slices.Contains(skipping[failed], next); got != want {
+					t.Errorf("after a failure in class %d, a query of class %d has queried the node: %t, want %t", failed, next, got, want)
 				}
 			})
 		}
@@ -51,15 +58,15 @@ func TestClientsProbeDoesNotStopTheSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRound(t, Config{}, "a", "b")
 		r.nodes.set("a", fail(coverage.Refused))
-		r.outcomeAt(clientPriority, usualTimeout)
+		r.outcomeAt(clients, usualTimeout)
 		r.due()
-		r.outcomeAt(clientPriority, usualTimeout)
+		r.outcomeAt(clients, usualTimeout)
 		synctest.Wait()
 		if len(r.probed()) != 1 {
 			t.Fatalf("probed %q, want a", r.probed())
 		}
 		r.nodes.set("a", nil)
-		if got := r.outcomeAt(snapshotPriority, usualTimeout); got.Outcome != coverage.OK {
+		if got := r.outcomeAt(snapshot, usualTimeout); got.Outcome != coverage.OK {
 			t.Errorf("the snapshot got %+v", got)
 		}
 	})
@@ -70,16 +77,16 @@ func TestClientsResponsesLeaveRoom(t *testing.T) {
 		r := newRound(t, Config{ProcessBudget: 1600}, "a", "b")
 		for begin(t, r.f, 1).reserve(10) == nil { // These clients do not read their responses.
 		}
-		if got := r.outcomeAt(clientPriority, usualTimeout); got.Outcome != coverage.OverBudget {
+		if got := r.outcomeAt(clients, usualTimeout); got.Outcome != coverage.OverBudget {
 			t.Errorf("another client got %+v", got)
 		}
 		r.all = r.all[:1]
-		if got := r.outcomeAt(reservedPriority, usualTimeout); got.Outcome != coverage.OK {
+		if got := r.outcomeAt(Dashboard, usualTimeout); got.Outcome != coverage.OK {
 			t.Errorf("a reserved query got %+v", got)
 		}
 		r.all = names(10)
 		r.nodes.set(r.all[0], after(time.Second, 500))
-		if got := r.outcomeAt(snapshotPriority, usualTimeout); got.Outcome != coverage.OK {
+		if got := r.outcomeAt(snapshot, usualTimeout); got.Outcome != coverage.OK {
 			t.Errorf("the snapshot got %+v", got)
 		}
 	})
@@ -89,21 +96,21 @@ func TestLongTimeoutGivesSlowNodesMoreTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRound(t, Config{}, "a", "b")
 		r.nodes.set("a", after(6*time.Second, 100))
-		for _, p := range []priority{clientPriority, snapshotPriority} {
+		for _, p := range []Class{clients, snapshot} {
 			if got := r.outcomeAt(p, usualTimeout); got.Outcome != coverage.Timeout || got.Elapsed != DefaultNodeTimeout {
-				t.Errorf("priority %d got %+v", p, got)
+				t.Errorf("class %d got %+v", p, got)
 			}
 		}
-		if got := r.outcomeAt(clientPriority, time.Minute); got.Outcome != coverage.OK {
+		if got := r.outcomeAt(clients, time.Minute); got.Outcome != coverage.OK {
 			t.Errorf("a query with a long timeout got %+v", got)
 		}
 
 		// A node that is down delays only one such query.
 		r.nodes.set("a", hang())
-		if got := r.outcomeAt(clientPriority, time.Minute); got.Outcome != coverage.Timeout || got.Elapsed != 7*time.Second {
+		if got := r.outcomeAt(clients, time.Minute); got.Outcome != coverage.Timeout || got.Elapsed != 7*time.Second {
 			t.Errorf("the first query got %+v", got)
 		}
-		if got := r.outcomeAt(clientPriority, time.Minute+time.Second); got.Asked {
+		if got := r.outcomeAt(clients, time.Minute+time.Second); got.Asked {
 			t.Errorf("the second query got %+v", got)
 		}
 	})

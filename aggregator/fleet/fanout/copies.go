@@ -67,10 +67,10 @@ func (h *history) unreachable(q *Query, agent string, now time.Time) *Result {
 	if r == nil {
 		return nil
 	}
-	b := &r.breakers[q.priority]
+	b := &r.breakers[q.class]
 	isOpen := b.state(now) == open && b.who == h.incarnation(agent)
 	if !isOpen || !b.stops(q.patience) {
 		return nil
 	}
-	return new(r.skipped(q.priority, now))
+	return new(r.skipped(q.class, now))
 }

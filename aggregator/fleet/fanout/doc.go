@@ -7,7 +7,7 @@
 // time, even the query that triggered it includes the node. Every node ends up either
 // answered or missing.
 //
-// The snapshot and reserved queries have breakers of their own, which no client's query opens.
+// The snapshot, the rules and the Dashboard have breakers of their own, which no client's query opens; see [Class].
 //
 // A request for a copy goes to its holder. It does not affect the holder's breaker, and a query
 // sends each holder only a few at a time; see [Query.DoWithCopies].

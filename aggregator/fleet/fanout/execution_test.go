@@ -299,8 +299,8 @@ func TestProbeIsNotEnough(t *testing.T) {
 			r.ask("bad", "good")
 			r.is("bad", coverage.Truncated)
 		}
-		if got := r.f.history.nodes["bad"]; got.breakers[clientPriority].backoff != 8*firstBackoff || got.failures != 4 {
-			t.Errorf("backoff %v after %d failures", got.breakers[clientPriority].backoff, got.failures)
+		if got := r.f.history.nodes["bad"]; got.breakers[clients].backoff != 8*firstBackoff || got.failures != 4 {
+			t.Errorf("backoff %v after %d failures", got.breakers[clients].backoff, got.failures)
 		}
 	})
 }

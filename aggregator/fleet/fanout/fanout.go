@@ -196,7 +196,7 @@ func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int
 // timeout. Neither the failures nor the responses of other queries keep it from querying a node.
 func (f *Fanout) Do(ctx context.Context, nodes []string, timeout time.Duration, request RequestFunc) []Result {
 	q := f.newQuery(timeout)
-	q.priority = snapshotPriority
+	q.class = snapshot
 	q.maxBytes = math.MaxInt64 // The budget of one query still applies.
 	defer q.End()
 	return q.Do(ctx, nodes, request)

@@ -10,7 +10,7 @@ import (
 )
 
 // forgetAfter is how long a node's record is kept after its last query. Only expected
-// nodes are queried, which bounds the memory: 500 bytes per node, or 750 if it ever
+// nodes are queried, which bounds the memory: 600 bytes per node, or 850 if it ever
 // failed.
 const forgetAfter = time.Hour
 
@@ -28,8 +28,8 @@ type history struct {
 
 // A record is the last result that was attributable to a node.
 type record struct {
-	// breakers has a breaker for each priority. If any is not closed, neither is the first.
-	breakers [priorities]breaker
+	// breakers has a breaker for each class. If any is not closed, neither is the first.
+	breakers [classes]breaker
 	outcome  coverage.Outcome // "" if there is none yet
 	at       time.Time
 	latency  time.Duration
@@ -70,7 +70,7 @@ func (h *history) plan(q *Query, nodes []string, results []Result, now time.Time
 			h.nodes[node] = r
 		}
 		p.records[i] = r
-		b := &r.breakers[q.priority]
+		b := &r.breakers[q.class]
 		if b.state(now) != closed && b.who != h.incarnation(node) {
 			r.close() // the failed agent has been replaced
 		}
@@ -79,7 +79,7 @@ func (h *history) plan(q *Query, nodes []string, results []Result, now time.Time
 		case s == due && maySkip:
 			p.due = append(p.due, i)
 		case s == open && maySkip:
-			results[i] = r.skipped(q.priority, now)
+			results[i] = r.skipped(q.class, now)
 		case r.outcome == coverage.OK:
 			p.ready = append(p.ready, i)
 		case r.outcome == "":
@@ -102,7 +102,7 @@ func (h *history) add(q *Query, p plan, nodes []string, results []Result, now ti
 	for i, r := range p.records {
 		switch res := &results[i]; {
 		case res.Outcome == "":
-			*res = r.skipped(q.priority, now)
+			*res = r.skipped(q.class, now)
 		case res.own:
 			r.store(res, now)
 			h.updateBreakers(q, r, nodes[i], res, now)
@@ -135,7 +135,7 @@ func (r *record) store(res *Result, now time.Time) {
 }
 
 // close closes all breakers of a node.
-func (r *record) close() { r.breakers = [priorities]breaker{} }
+func (r *record) close() { r.breakers = [classes]breaker{} }
 
 // updateBreakers applies a node's result in a query to its breakers.
 func (h *history) updateBreakers(q *Query, r *record, node string, res *Result, now time.Time) {
@@ -144,10 +144,11 @@ func (h *history) updateBreakers(q *Query, r *record, node string, res *Result, 
 		r.close()
 	case fails:
 		who := h.culprit(node, res.Err)
-		for p := range q.priority + 1 {
-			b := &r.breakers[p]
-			b.fail(who, now)
-			b.patience = max(b.patience, q.patience)
+		for class := range classes {
+			if b := &r.breakers[class]; q.class.opens(class) {
+				b.fail(who, now)
+				b.patience = max(b.patience, q.patience)
+			}
 		}
 	}
 }
@@ -165,7 +166,7 @@ func (h *history) broken() (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range h.nodes {
-		if r.breakers[clientPriority].backoff > 0 {
+		if r.breakers[clients].backoff > 0 {
 			n++
 		}
 	}
@@ -186,15 +187,15 @@ func (h *history) probed(node string, err error, took time.Duration) bool {
 	switch responds, fails := classify(res.Outcome, res.Err); {
 	case fails:
 		r.store(&res, now)
-		for p := range r.breakers {
-			if b := &r.breakers[p]; b.state(now) != closed {
+		for class := range classes {
+			if b := &r.breakers[class]; b.state(now) != closed {
 				b.fail(h.culprit(node, err), now)
 			}
 		}
 		return false
 	case responds:
-		for p := range r.breakers {
-			r.breakers[p].prove()
+		for class := range classes {
+			r.breakers[class].prove()
 		}
 	default:
 		r.close() // the agent has left, which the query will report
@@ -203,8 +204,8 @@ func (h *history) probed(node string, err error, took time.Duration) bool {
 }
 
 // skipped returns the result of a node that was skipped because of its breaker.
-func (r *record) skipped(p priority, now time.Time) Result {
-	b := &r.breakers[p]
+func (r *record) skipped(class Class, now time.Time) Result {
+	b := &r.breakers[class]
 	if s := b.state(now); s == closed || s == halfOpen {
 		return Result{Outcome: coverage.Timeout, Err: errLate}
 	}

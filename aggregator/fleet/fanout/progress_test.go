@@ -35,7 +35,7 @@ func TestProgress(t *testing.T) {
 				q := f.newQuery(timeout)
 				defer q.End()
 				if tc.background {
-					q.priority = snapshotPriority
+					q.class = snapshot
 				}
 				r := q.Do(t.Context(), names(1), func(ctx context.Context, _ int, reserve func(int) bool) error {
 					for range tc.seconds {

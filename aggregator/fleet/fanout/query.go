@@ -42,8 +42,8 @@ type Query struct {
 	maxBytes  int64 // limit on the bytes of all queries when this one reserves more
 	// shares is set if the responses share [budget.Memory] with accounts. Those of the snapshot and
 	// of [Reserved] do not, so that no query can displace them.
-	shares   bool
-	priority priority
+	shares bool
+	class  Class
 	// patience is how long a node may make no progress.
 	patience time.Duration
 
@@ -53,7 +53,7 @@ type Query struct {
 }
 
 // isGentle reports whether q is a background query; see [Fanout.Do].
-func (q *Query) isGentle() bool { return q.priority == snapshotPriority }
+func (q *Query) isGentle() bool { return q.class == snapshot }
 
 // A Result is the outcome of the request to one node.
 type Result struct {

@@ -16,12 +16,13 @@ const reservedFull = 2
 // meant for a few callers with small responses. It is safe for concurrent use.
 type Reserved struct {
 	fanout    *Fanout
+	class     Class
 	admission *admission
 }
 
 // Reserve returns capacity in addition to that of [Fanout.Begin].
-func (f *Fanout) Reserve() *Reserved {
-	return &Reserved{f, newAdmission(reservedFull, int64(f.places), math.MaxInt64)}
+func (f *Fanout) Reserve(class Class) *Reserved {
+	return &Reserved{f, class, newAdmission(reservedFull, int64(f.places), math.MaxInt64)}
 }
 
 // Begin is like [Fanout.Begin], but a query to many nodes waits only for other queries of
@@ -44,7 +45,7 @@ func (r *Reserved) begin(ctx context.Context, nodes int, timeout, maxWait time.D
 	f := r.fanout
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
-	q.priority = reservedPriority
+	q.class = r.class
 	q.maxBytes += f.processBudget / reservePart / 2
 	if nodes <= f.fewNodes {
 		return q, nil

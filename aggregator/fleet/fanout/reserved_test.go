@@ -14,7 +14,7 @@ import (
 func TestReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := newFanout(t, Config{ProcessBudget: 800}, new(nodes))
-		r := f.Reserve()
+		r := f.Reserve(Rules)
 		var others []*Query
 		for range maxFull {
 			others = append(others, begin(t, f, 5000))

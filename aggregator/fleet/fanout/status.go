@@ -119,7 +119,7 @@ func (h *history) status() Status {
 			continue // no result is attributable to the node yet
 		}
 		s.Nodes++
-		switch r.breakers[clientPriority].state(now) {
+		switch r.breakers[clients].state(now) {
 		case open:
 			s.Open++
 		case due:
@@ -150,7 +150,7 @@ func (r *record) status(node string, now time.Time) NodeStatus {
 		Node: node, Outcome: r.outcome, At: r.at, LatencyMs: float64(r.latency.Microseconds()) / 1000,
 		Failures: r.failures, LastError: r.err, LastErrorAt: r.errAt,
 	}
-	if b := &r.breakers[clientPriority]; b.state(now) != closed {
+	if b := &r.breakers[clients]; b.state(now) != closed {
 		s.Breaker, s.NextProbe = b.state(now), b.until
 	}
 	return s

@@ -90,6 +90,7 @@ func TestOverload(t *testing.T) {
 		j.slowDown(0)
 		a.checkIdle()
 		j.checkPagesQueryFewNodes()
+		j.checkPageWithSilentNode()
 		j.checkNewestValuesUnderLoad(a)
 	}, func(f *fleet) {
 		f.apis = f.apis[:1]                  // one aggregator

@@ -1,10 +1,13 @@
 package simulated
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -93,10 +96,45 @@ func testPagesWhileNodesComeAndGo(t *testing.T, seed uint64) {
 			}
 			c.checkPages("/api/v1/"+list+"window=1m", func() {})
 		}
+		c.checkPagesOfATeam()
 		c.wait(resolution)
 		c.checkPages("/api/v1/pod?latest=true", func() {})
 		c.checkPages("/api/v1/node?latest=true&sort=memory&metrics=memory", func() { c.wait(resolution) })
 	}, func(c *churn) { c.actLargeFor(seed) })
+}
+
+// checkPagesOfATeam checks that neither the pages of a team, their tokens nor their total reveal the pods of others.
+func (c *churn) checkPagesOfATeam() {
+	want := c.all[0].getPage("/api/v1/pod/shop?window=2m&limit=1000")
+	var got []string
+	for next := ""; got == nil || next != ""; {
+		body := c.getAs("shop", "/api/v1/pod", url.Values{"window": {"2m"}, "limit": {"2"}, "continue": {next}})
+		var page listPage
+		err := json.Unmarshal([]byte(body), &page)
+		token, _ := base64.RawURLEncoding.DecodeString(page.Continue)
+		if err != nil || len(page.Pods) == 0 || strings.Contains(body+string(token), "job") || page.Total > c.named {
+			c.t.Fatalf("a team got %s, with the token %s", body, token)
+		}
+		got = append(got, page.series()...)
+		next = page.Continue
+	}
+	if !slices.Equal(got, want.series()) {
+		c.t.Errorf("a team got\n%s\nwant\n%s", got, want.series())
+	}
+}
+
+// checkPageWithSilentNode checks that a page is filled with later nodes, and reports the silent one.
+func (j *judge) checkPageWithSilentNode() {
+	silent := j.nodes["node-1"]
+	silent.delay.Store(int64(3 * time.Second))
+	defer j.awaitRetry()
+	defer silent.delay.Store(0)
+	for _, list := range []string{"node", "pod"} {
+		page := j.all[0].getPage("/api/v1/" + list + "?limit=10&timeout=4s")
+		if len(page.series()) != 10 || page.Coverage.Complete || page.Coverage.Asked > 20 {
+			j.t.Errorf("%s: got %d series with %+v", list, len(page.series()), page.Coverage)
+		}
+	}
 }
 
 // checkPagesQueryFewNodes checks a fleet in which each node has one pod.

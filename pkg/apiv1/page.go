@@ -20,6 +20,8 @@ const (
 	maxToken = 4096
 	// maxGrowth limits the factor by which a page is widened after it has turned out too short.
 	maxGrowth = 16
+	// A page is widened only while 1/lastAttemptPart of the timeout remains.
+	lastAttemptPart = 4
 )
 
 // A token is the content of the parameter continue. It names a place in the order of the list, and no node or
@@ -79,10 +81,9 @@ func (p *params) pinValues(resolution time.Duration) {
 	if p.choice.isByName() || p.latest {
 		return
 	}
-	slot := int64(resolution / time.Second)
-	end := model.NewestSampledSlot(time.Now(), resolution) + slot - 1
-	if p.from <= end {
-		p.to = min(p.to, end)
+	newest := model.NewestSampledSlot(time.Now(), resolution)
+	if p.from <= newest {
+		p.to = min(p.to, newest+int64(resolution/time.Second)-1)
 	}
 }
 
@@ -115,13 +116,13 @@ func (h *handler) fetch(ctx context.Context, a *response, q query.Request) (err 
 // nodes or pods that turn out to have no samples. fetchPage then reads more, until the page is full or time is short.
 func (h *handler) fetchPage(ctx context.Context, a *response) error {
 	c, q := &a.params.choice, a.request
-	if c.limit == 0 || !c.isByName() {
+	needsShare := a.params.partial > 0 && a.params.partial < 1 // It is a share of all nodes.
+	if c.limit == 0 || !c.isByName() || needsShare {
 		return h.fetch(ctx, a, q)
 	}
 	deadline := time.Now().Add(q.Timeout)
 	q.Page = &query.Page{After: c.after.Key, Size: c.limit, Match: a.lists}
 	for {
-		began := time.Now()
 		err := h.fetch(ctx, a, q)
 		if err != nil || a.Rest.Count == 0 {
 			return err
@@ -131,10 +132,16 @@ func (h *handler) fetchPage(ctx context.Context, a *response) error {
 			found++
 		}
 		q.Timeout = time.Until(deadline)
-		if found >= c.limit || q.Timeout < 2*time.Since(began) {
+		isLate := q.Timeout < a.request.Timeout/lastAttemptPart
+		// A client that does not use pages would take a short, complete one for the whole list.
+		mayBeShort := !c.isFirstPage() || !a.Coverage.WholeExceptSampleGaps()
+		if found >= c.limit || (isLate && mayBeShort) {
 			return nil
 		}
 		a.Close()
+		if isLate {
+			return query.Errorf(query.Unavailable, "only %d of %d items were found within the timeout; raise the parameter timeout", found, c.limit)
+		}
 		q.Page.Size *= min(maxGrowth, 2*c.limit/max(found, 1))
 	}
 }

@@ -83,12 +83,40 @@ func TestShortPageIsFilledWhileTimeRemains(t *testing.T) {
 		if !slices.Equal(names, []string{"job", "cart"}) || *page.Total != 3 || page.TotalIsEstimate {
 			t.Errorf("got %+v", page)
 		}
-		page, names = getPage(t, optimist{complete(fleet(t)), 100, 2 * time.Second}, path)
+		page, _ = getPage(t, optimist{complete(fleet(t)), 100, 2 * time.Second}, path)
+		if !strings.Contains(page.Error.Message, "within the timeout") {
+			t.Errorf("a short first page is %+v, although no node is missing", page)
+		}
+		page, names = getPage(t, optimist{fleet(t), 100, 2 * time.Second}, path)
 		if len(names) != 0 || page.Continue == "" || !page.TotalIsEstimate {
 			t.Fatalf("a slow source gave %+v", page)
 		}
 		if _, names = getPage(t, complete(fleet(t)), path+"&continue="+page.Continue); !slices.Equal(names, []string{"job", "cart"}) {
 			t.Errorf("the next page has %q", names)
+		}
+	})
+}
+
+func TestShareIsOneOfAllNodes(t *testing.T) {
+	for partial, want := range map[string]bool{"allow": true, "deny": true, "min:0.5": false} {
+		source := complete(fleet(t))
+		get(source, "/api/v1/pod?limit=1&partial="+partial)
+		if got := source.asked.Page != nil; got != want {
+			t.Errorf("%s: the source may read only a page: %t, want %t", partial, got, want)
+		}
+	}
+}
+
+func TestOrderByValueOmitsTheSlotInProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slot := time.Now().Unix()
+		time.Sleep(8 * time.Second)
+		for parameters, want := range map[string]int64{"sort=cpu": slot - 1, "limit=5": slot + 8, "sort=cpu&window=10s": slot + 8} {
+			source := nodeFleet(t)
+			get(source, "/api/v1/node?"+parameters)
+			if source.asked.To != want {
+				t.Errorf("%s: the period ends at second %d, want %d", parameters, source.asked.To-slot, want-slot)
+			}
 		}
 	})
 }

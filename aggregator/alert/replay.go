@@ -37,8 +37,11 @@ const (
 	replayTimeout = 30 * time.Second
 )
 
-// BeforeHistory starts the warning of a replayed rule that reaches before the history. The time follows.
-const BeforeHistory = "the rule reaches before the history, which begins at "
+// BeforeHistory returns the warning of a replayed rule that reaches before the history, which begins at a time in Unix seconds.
+func BeforeHistory(since int64) string {
+	begins := time.Unix(since, 0).UTC().Format(time.RFC3339)
+	return "the rule reaches before the history, which begins at " + begins + "; earlier data may be missing"
+}
 
 // A History runs range queries. [promql.Evaluator] implements it.
 type History interface {
@@ -57,6 +60,8 @@ type Replayed struct {
 	Missing []string
 	// Warnings describe the data that the history lacks, the selectors that can never match, and the limits that were reached.
 	Warnings []string
+	// KnownSince is when the history begins, in Unix seconds, if the rule reaches before it. Warnings then has [BeforeHistory].
+	KnownSince int64
 	// Alerts holds the alerts that fired, sorted by labels.
 	Alerts []ReplayedAlert
 }
@@ -240,9 +245,9 @@ func (r *replay) warn(text string) {
 }
 
 func (r *replay) warnOf(result *promql.Result) {
-	if since := result.Coverage.KnownSince; since != 0 {
-		begins := time.Unix(since, 0).UTC().Format(time.RFC3339)
-		r.warn(BeforeHistory + begins + "; earlier data may be missing")
+	if since := result.Coverage.KnownSince; since != 0 && r.result.KnownSince == 0 {
+		r.result.KnownSince = since
+		r.warn(BeforeHistory(since))
 	}
 	warnings, _ := promql.Texts(result.Warnings, r.rule.Expr)
 	for _, w := range warnings {

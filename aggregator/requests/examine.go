@@ -38,7 +38,7 @@ type examination struct {
 	began time.Time
 	// judged has the failure of each workload that could be judged, or nil. lacks has a clause for some of the others.
 	judged map[state.Ref]*problems.Failure
-	lacks  map[state.Ref]string
+	lacks  map[state.Ref]problems.RequestLack
 	// traffic has the figures of the workloads that report requests.
 	traffic map[state.Ref]*apiv1.Traffic
 }
@@ -50,13 +50,13 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
-	e := examination{began: time.Now(), judged: map[state.Ref]*problems.Failure{}, lacks: map[state.Ref]string{}, traffic: map[state.Ref]*apiv1.Traffic{}}
+	e := examination{began: time.Now(), judged: map[state.Ref]*problems.Failure{}, lacks: map[state.Ref]problems.RequestLack{}, traffic: map[state.Ref]*apiv1.Traffic{}}
 	var all []*apiv1.Workload
 	for i, ref := range refs {
 		if i < maxSuspects {
 			all = append(all, &apiv1.Workload{Namespace: ref.Namespace, Kind: string(ref.Kind), Name: ref.Name})
 		} else {
-			e.lacks[ref] = fmt.Sprintf("more than %d workloads of a namespace have errors", maxSuspects)
+			e.lacks[ref] = problems.RequestLack{Why: fmt.Sprintf("more than %d workloads of a namespace have errors", maxSuspects)}
 		}
 	}
 	p := period.Period{From: e.began.Unix() - currentLength, To: e.began.Unix()}
@@ -84,13 +84,13 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 		case ctx.Err() != nil:
 			return e
 		case r.err != nil:
-			e.lacks[refs[i]] = "a query for the requests has failed"
+			e.lacks[refs[i]] = problems.RequestLack{Why: "a query for the requests has failed"}
 		case down.isTotal && r.threshold(w) < 1:
-			e.lacks[refs[i]] = down.clause
+			e.lacks[refs[i]] = problems.RequestLack{Why: down.clause, NamesWorkload: true}
 		case isKnown || hasStopped:
 			e.judged[refs[i]] = nil
 		default:
-			e.lacks[refs[i]] = "some requests have failed, but the last minutes have too few samples"
+			e.lacks[refs[i]] = problems.RequestLack{Why: "some requests have failed, but the last minutes have too few samples"}
 		}
 	}
 	return e

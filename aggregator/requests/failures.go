@@ -236,8 +236,10 @@ func (next *failureReport) add(refs []state.Ref, e examination, last *failureRep
 		}
 		if !isJudged {
 			isDecided = false
-			why := cmp.Or(e.lacks[ref], "the requests could not be read in time")
-			next.lacks = append(next.lacks, problems.RequestLack{Type: problems.FailingRequests, Namespace: namespace, Workload: ref.Name, Why: why})
+			lack := cmp.Or(e.lacks[ref], problems.RequestLack{Why: "the requests could not be read in time"})
+			lack.Type = problems.FailingRequests
+			lack.Namespace, lack.Workload = namespace, ref.Name
+			next.lacks = append(next.lacks, lack)
 		}
 	}
 	if isDecided {

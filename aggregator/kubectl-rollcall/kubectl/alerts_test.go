@@ -139,7 +139,7 @@ func TestRulesMarkPartialStates(t *testing.T) {
 }
 
 func TestCheckNamesTheBeginningOnce(t *testing.T) {
-	const data = `"rules":[{"warnings":["the rule reaches before the history, which begins at 2026-11-21T03:00:00Z; earlier data may be missing"]}]`
+	const data = `"rules":[{"knownSince":1795230000,"warnings":["the rule reaches before the history, which begins at 2026-11-21T03:00:00Z; earlier data may be missing"]}]`
 	out := callWithData(t, data, "alerts", "check", "testdata/rules.yaml")
 	if strings.Count(out, "reaches before") != 1 || !strings.Contains(out, "rules reaches before") {
 		t.Errorf("got %s", out)

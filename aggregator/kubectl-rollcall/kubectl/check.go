@@ -223,7 +223,7 @@ func (r *checkReport) tables() []table {
 			notes = append(notes, "Only the longest alerts are listed.")
 		}
 		for _, w := range one.Warnings {
-			if !strings.HasPrefix(w, alert.BeforeHistory) { // A remark states it once.
+			if w != alert.BeforeHistory(one.KnownSince) { // A remark states it once.
 				notes = append(notes, "Warning: "+sentence(w))
 			}
 		}
@@ -269,18 +269,18 @@ func (r *checkReport) remarks() []string {
 // historyRemark counts the rules that reach before the history. It is empty if there are none.
 func (r *checkReport) historyRemark() string {
 	count := 0
-	var begins string
+	var begins int64
 	for _, one := range r.Rules {
-		i := slices.IndexFunc(one.Warnings, func(w string) bool { return strings.HasPrefix(w, alert.BeforeHistory) })
-		if i >= 0 {
+		if one.KnownSince != 0 {
 			count++
-			begins = strings.TrimPrefix(one.Warnings[i], alert.BeforeHistory)
+			begins = one.KnownSince
 		}
 	}
 	if count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The replay of %s reaches before the history, which begins at %s", obs.Count(count, "rule"), sentence(begins))
+	const text = "The replay of %s reaches before the history, which begins at %s; earlier data may be missing."
+	return fmt.Sprintf(text, obs.Count(count, "rule"), time.Unix(begins, 0).UTC().Format(time.RFC3339))
 }
 
 // records has a row for each listed alert, and for each rule without one.

@@ -69,11 +69,11 @@ func Check(ctx context.Context, l Lister, ms model.Matchers) (Finding, error) {
 		return Finding{Matches: err == nil}, err
 	}
 	s := search{lister: l, known: ms.Only(model.NameLabel), isScraped: catalog.MayBeScraped(ms)}
-	reason, err := s.run(ctx, demands(ms))
-	if err != nil || reason == "" {
+	found, err := s.run(ctx, demands(ms))
+	if err != nil || found.reason == "" {
 		return Finding{}, err
 	}
-	return findingOf(ms, reason), nil
+	return findingOf(ms, found), nil
 }
 
 // CheckName examines the metric name of a selector. known has the sorted names that the reader may see.
@@ -86,18 +86,28 @@ func CheckName(ms model.Matchers, known []string) Finding {
 	for _, near := range spelling.Nearest(name, known) {
 		areRecorded := recording.IsRuleName(name) && recording.IsRuleName(near)
 		if areRecorded || spelling.IsTypo(name, near) {
-			return findingOf(ms, fmt.Sprintf("the nearest metric is %.200q", near))
+			return findingOf(ms, mistake{fmt.Sprintf("the nearest metric is %.200q", near), true})
 		}
 	}
 	return Finding{}
 }
 
-func findingOf(ms model.Matchers, reason string) Finding {
+// A mistake explains why a selector matches nothing. It is zero if there is no explanation.
+type mistake struct {
+	reason     string
+	hasNearest bool // see [Finding.HasNearest]
+}
+
+func withNearest(reason, nearest string) mistake {
+	return mistake{fmt.Sprintf("%s, and the nearest is %.100q", reason, nearest), true}
+}
+
+func findingOf(ms model.Matchers, m mistake) Finding {
 	text := ms.Required(model.NameLabel)
 	if len(ms) > 1 {
 		text = ms.Without(model.NameLabel).Selector(text)
 	}
-	return Finding{Hint: fmt.Sprintf("%.300s matches no recent series: %s", text, reason), HasNearest: strings.Contains(reason, "the nearest ")}
+	return Finding{Hint: fmt.Sprintf("%.300s matches no recent series: %s", text, m.reason), HasNearest: m.hasNearest}
 }
 
 // A search looks for the matcher that is mistaken.
@@ -110,11 +120,11 @@ type search struct {
 	isScraped bool
 }
 
-// run returns the first mistake among some matchers, or "".
-func (s *search) run(ctx context.Context, demands model.Matchers) (reason string, err error) {
+// run returns the first mistake among some matchers, if any.
+func (s *search) run(ctx context.Context, demands model.Matchers) (found mistake, err error) {
 	demands, err = s.begin(ctx, demands)
 	if err != nil || len(s.names) == 0 {
-		return "", err
+		return mistake{}, err
 	}
 	for _, m := range demands {
 		if !slices.Contains(s.names, m.Name) {
@@ -122,7 +132,7 @@ func (s *search) run(ctx context.Context, demands model.Matchers) (reason string
 		}
 		values, err := s.lister.LabelValues(ctx, m.Name, s.known)
 		if err != nil {
-			return "", err
+			return mistake{}, err
 		}
 		matches := slices.ContainsFunc(values, m.Matches)
 		ofTarget := slices.Contains(targetLabels(), m.Name)
@@ -133,13 +143,13 @@ func (s *search) run(ctx context.Context, demands model.Matchers) (reason string
 			s.known = s.known.With(m)
 			s.names, err = s.lister.LabelNames(ctx, s.known)
 		case !matches:
-			reason = explainValue(m, values)
+			found = explainValue(m, values)
 		}
-		if err != nil || reason != "" {
-			return reason, err
+		if err != nil || found.reason != "" {
+			return found, err
 		}
 	}
-	return "", nil
+	return mistake{}, nil
 }
 
 // begin sets the first names, and returns the matchers that remain to be examined. It tries the selector's namespace first,
@@ -188,27 +198,27 @@ func (s *search) isTargetLabel(ctx context.Context, name string, values []string
 	return !slices.ContainsFunc(values, isOwn), err
 }
 
-// explainLabel returns the mistake of a matcher whose label no series has, or "".
-func (s *search) explainLabel(m *labels.Matcher) string {
+// explainLabel returns the mistake of a matcher whose label no series has, if any.
+func (s *search) explainLabel(m *labels.Matcher) mistake {
 	if !s.isScraped {
-		return ""
+		return mistake{}
 	}
 	reason := fmt.Sprintf("the metric has no label %.100s", m.Name)
 	if mayComeWithErrors(m) {
 		if i := slices.IndexFunc(s.names, func(name string) bool { return spelling.IsTypo(m.Name, name) }); i >= 0 {
-			return fmt.Sprintf("%s, and the nearest is %.100q", reason, s.names[i])
+			return withNearest(reason, s.names[i])
 		}
-		return ""
+		return mistake{}
 	}
 	common := append(targetLabels(), model.NameLabel, model.PodLabel, model.ContainerLabel, "instance", "endpoint")
 	own := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return slices.Contains(common, name) })
 	if name := nearest(m.Name, slices.DeleteFunc(s.names, func(name string) bool { return name == model.NameLabel })); name != "" {
-		return fmt.Sprintf("%s, and the nearest is %.100q", reason, name)
+		return withNearest(reason, name)
 	}
 	if len(own) > 0 {
-		return fmt.Sprintf("%s, but has %.200q", reason, strings.Join(own[:min(len(own), maxListed)], ", "))
+		reason += fmt.Sprintf(", but has %.200q", strings.Join(own[:min(len(own), maxListed)], ", "))
 	}
-	return reason
+	return mistake{reason: reason}
 }
 
 // mayComeWithErrors reports whether only the series of failures may have a matcher's label, as with OpenTelemetry's error_type.
@@ -218,41 +228,41 @@ func mayComeWithErrors(m *labels.Matcher) bool {
 	return acceptsAny || slices.ContainsFunc([]string{"err", "exception", "fail", "reason"}, isInName)
 }
 
-// explainTarget returns the mistake of a matcher of a target's label that accepts none of the metric's values, or "".
-func (s *search) explainTarget(ctx context.Context, m *labels.Matcher, values []string) (string, error) {
+// explainTarget returns the mistake of a matcher of a target's label that accepts none of the metric's values, if any.
+func (s *search) explainTarget(ctx context.Context, m *labels.Matcher, values []string) (mistake, error) {
 	if !s.isScraped {
 		return explainValue(m, values), nil
 	}
 	if m.Name == targets.JobLabel && slices.Contains(targets.BuiltinJobs(), m.Value) { // A cluster may hide its control plane.
-		return "", nil
+		return mistake{}, nil
 	}
 	if exists, err := s.hasTargets(ctx, s.known.Only(model.NamespaceLabel).With(m)); err != nil || exists {
-		return "", err
+		return mistake{}, err
 	}
 	if ofTarget, err := s.isTargetLabel(ctx, m.Name, values); err != nil || !ofTarget {
 		return explainValue(m, values), err
 	}
 	ofTargets, err := s.lister.LabelValues(ctx, m.Name, upWith())
 	if err != nil || slices.ContainsFunc(ofTargets, m.Matches) {
-		return "", err
+		return mistake{}, err
 	}
 	reason := fmt.Sprintf("no target has such a value of %s", m.Name)
 	if value := nearest(m.Value, slices.Concat(values, ofTargets)); value != "" {
-		reason += fmt.Sprintf(", and the nearest is %.100q", value)
+		return withNearest(reason, value), nil
 	}
-	return reason, nil
+	return mistake{reason: reason}, nil
 }
 
-// explainValue returns the mistake of a matcher that accepts none of its label's values, or "".
-func explainValue(m *labels.Matcher, values []string) string {
+// explainValue returns the mistake of a matcher that accepts none of its label's values, if any.
+func explainValue(m *labels.Matcher, values []string) mistake {
 	wanted := catalog.ListedValues(m, m.Name)
 	for _, one := range wanted[:min(len(wanted), maxAlternatives)] {
 		isMeant := func(value string) bool { return spelling.IsTypo(one, value) || isSameBound(m.Name, one, value) }
 		if i := slices.IndexFunc(values, isMeant); i >= 0 {
-			return fmt.Sprintf("the nearest value of %.100s is %.100q", m.Name, values[i])
+			return mistake{fmt.Sprintf("the nearest value of %.100s is %.100q", m.Name, values[i]), true}
 		}
 	}
-	return ""
+	return mistake{}
 }
 
 // isSameBound reports whether two values of a label are the same bucket or quantile. Agents store le="1" as le="1.0".

@@ -57,6 +57,8 @@ type ReplayedRule struct {
 	Missing []string `json:"missing,omitempty"`
 	// Warnings describe the data that the history lacks.
 	Warnings []string `json:"warnings,omitempty"`
+	// KnownSince is as in [alert.Replayed].
+	KnownSince int64 `json:"knownSince,omitempty"`
 	// Fired counts the periods of all alerts, and Seconds is the time in which at least one fired.
 	Fired   int   `json:"fired"`
 	Seconds int64 `json:"seconds"`
@@ -139,7 +141,7 @@ func (q *ReplayRequest) parse(ctx context.Context) ([]rule.Group, error) {
 }
 
 func summarize(r alert.Replayed, end time.Time) ReplayedRule {
-	sum := ReplayedRule{Group: r.Group, Name: r.Rule.Alert, Error: r.Error, Missing: r.Missing, Warnings: r.Warnings, Alerts: []ReplayedAlert{}, Total: len(r.Alerts)}
+	sum := ReplayedRule{Group: r.Group, Name: r.Rule.Alert, Error: r.Error, Missing: r.Missing, Warnings: r.Warnings, KnownSince: r.KnownSince, Alerts: []ReplayedAlert{}, Total: len(r.Alerts)}
 	var all []alert.FiringPeriod
 	for _, a := range r.Alerts {
 		one := ReplayedAlert{Labels: a.Labels, Annotations: a.Annotations, Object: silence.Subject(a.Labels), Fired: len(a.Periods), Seconds: covered(a.Periods, end)}

@@ -453,7 +453,7 @@ func TestSourceThatIsOffOnAllNodes(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			covered := coverage.Coverage{Expected: 2, Answered: 2}
 			for i := range nodes {
-				covered.Uncollected = append(covered.Uncollected, coverage.Absence{Node: fmt.Sprint("node-", i), Why: whyOff + "; set a value"})
+				covered.Uncollected = append(covered.Uncollected, coverage.Absence{Node: fmt.Sprint("node-", i), Off: true, Why: "the source was off; set a value"})
 			}
 			c, s := troubled(t, 2)
 			c.throttling = resultOf(nil, covered)

@@ -79,7 +79,7 @@ func (r *run) skipLacks(all []problems.RequestLack) {
 		switch {
 		case r.facts.APIServer.UnreachableSince != 0 && lack.Namespace == "":
 			r.skip("the API server is unreachable", lack.Type)
-		case lack.Workload != "" && !lack.NamesWorkload():
+		case lack.Workload != "" && !lack.NamesWorkload:
 			r.skip(lack.Why+", as for "+lack.Namespace+"/"+lack.Workload, lack.Type)
 		case lack.Namespace != "" && lack.Workload == "" && r.request.Namespace == "":
 			r.skip(lack.Why+", as in "+lack.Namespace, lack.Type)

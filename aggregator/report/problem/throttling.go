@@ -3,7 +3,6 @@ package problem
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -11,9 +10,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
-
-// whyOff begins the reasons that agents report for a source that they do not read.
-const whyOff = "the source was off"
 
 // throttlingQuery returns the throttled share of the periods of each container for which that is a problem.
 func throttlingQuery() string {
@@ -49,7 +45,7 @@ func (r *run) readThrottling(result promql.BatchResult) {
 		r.unchecked = append(r.unchecked, problems.Unchecked{
 			Types: []problems.Type{problems.Throttled},
 			Why:   "the metrics of cAdvisor are missing for " + nodes + ": " + absence.Why,
-			Off:   lacking >= total && strings.HasPrefix(absence.Why, whyOff),
+			Off:   lacking >= total && absence.Off,
 		})
 		return
 	}

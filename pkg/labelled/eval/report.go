@@ -247,11 +247,14 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 	p := o.Period()
 	served = served.Within(p)
 	for _, source := range o.Sources {
-		add := func(periods period.Set, why, detail string) {
+		addAs := func(periods period.Set, a coverage.Absence) {
+			a.Source, a.Node = string(source), node
 			for _, q := range periods.Intersect(served) {
-				all = append(all, coverage.Absence{Source: string(source), Node: node, From: q.From, To: q.To, Why: why, Err: detail})
+				a.From, a.To = q.From, q.To
+				all = append(all, a)
 			}
 		}
+		add := func(periods period.Set, why, detail string) { addAs(periods, coverage.Absence{Why: why, Err: detail}) }
 		c := r.collection(source)
 		disabled, uncopied := r.holes(&c, p)
 		// Even a short pause between the collections of two agents may lose a scrape or a stale marker.
@@ -277,9 +280,11 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		case whyOff != "":
 			add(disabled.Intersect(r.Sampled), whyOff, "")
 		case len(c.Enabled) == 0 && r.Sampled.Seconds() <= seconds(Reach(r.Resolution)): // The store has no record before the first reading.
-			add(disabled.Intersect(r.Sampled), "the source was off, or the new agent had not read it yet; if that lasts, "+remedy(source), "")
+			why := "the source was off, or the new agent had not read it yet; if that lasts, " + remedy(source)
+			addAs(disabled.Intersect(r.Sampled), coverage.Absence{Why: why, Off: true, Early: true})
 		default: // Only the blocks of the same run record that a source was on, and all may have been evicted.
-			add(disabled.Intersect(r.Sampled), coverage.WhySourceOff+remedy(source), "")
+			why := "the source was off, or its series exceeded --max-series-disk or were lost; if it is off, " + remedy(source)
+			addAs(disabled.Intersect(r.Sampled), coverage.Absence{Why: why, Off: true})
 		}
 		add(uncopied.Intersect(r.Sampled), "the copy of the node's series ends earlier", "")
 		add(c.Enabled.Subtract(c.Stored), "the agent could not read or store the source", c.Why)
@@ -297,7 +302,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 // only for time with samples.
 func (r *Report) Off(source labelled.Source, node string, off period.Set) (all []coverage.Absence) {
 	for _, p := range off.Subtract(r.collection(source).Enabled) {
-		all = append(all, coverage.Absence{Source: string(source), Node: node, From: p.From, To: p.To, Why: "the source was off; " + remedy(source)})
+		all = append(all, coverage.Absence{Source: string(source), Node: node, From: p.From, To: p.To, Off: true, Why: "the source was off; " + remedy(source)})
 	}
 	return all
 }

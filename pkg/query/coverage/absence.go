@@ -3,7 +3,6 @@ package coverage
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -31,6 +30,9 @@ type Absence struct {
 	Target Target `json:"-"`
 	// Slight is set if the result still has the series, and lacks only some of their samples.
 	Slight bool `json:"-"`
+	// Off is set if the source was probably off. Early is then set if the agent is so new that it may only not have read it yet.
+	Off   bool `json:"-"`
+	Early bool `json:"-"`
 	// From and To are in Unix seconds. To is not part of the period.
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
@@ -41,12 +43,6 @@ type Absence struct {
 	// caller may see nodes.
 	Err string `json:"error,omitempty"`
 }
-
-// WhySourceOff begins the reason for a period in which a node did not collect a source. The remedy follows.
-const WhySourceOff = "the source was off, or its series exceeded --max-series-disk or were lost; if it is off, "
-
-// IsSourceOff reports whether the reason is [WhySourceOff].
-func (a Absence) IsSourceOff() bool { return strings.HasPrefix(a.Why, WhySourceOff) }
 
 // Reason returns [Absence.Why] as a clause for messages.
 func (a Absence) Reason() string {

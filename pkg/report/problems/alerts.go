@@ -3,7 +3,6 @@ package problems
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -72,26 +71,6 @@ type Alerting struct {
 	LoadErrors   int `json:"loadErrors"`
 }
 
-// synonyms has, for each type, the words by which the names of alerts refer to it or to its direct effect.
-var synonyms = map[Type][]string{
-	NodeNotReady:    {"NotReady", "Unreachable", "Missing", "Down"},
-	NodeMissing:     {"Missing", "Down", "Unreachable"},
-	CrashLoop:       {"Crash", "Restart", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
-	OOMKill:         {"OOM", "Oom", "MemoryLimit"},
-	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
-	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady", "ReplicasMis", "PodsMissing", WorkloadDownAlert},
-	VolumeFull:      {"Full", "Fill", "Inodes"},
-	NearMemoryLimit: {"Memory"},
-	Throttled:       {"Throttl"},
-	NodeHot:         {"Saturat", "CPUHigh", "MemoryHigh"},
-
-	NoReadyPod:          {WorkloadDownAlert, "PodNotReady", "ReplicasMis", "PodsMissing", "RolloutStuck"},
-	FailingRequests:     {RequestsFailingAlert},
-	BadRollout:          {RolloutRegressedAlert},
-	AutoscalerFailing:   {AutoscalerFailingAlert},
-	AutoscalerAtMaximum: {"AutoscalerAtMaximum", "HpaMaxedOut"},
-}
-
 // totals has the built-in alerts that name no object, because they count the problems of a type.
 var totals = map[Type]string{
 	Pending: "PodsUnschedulable", NodeMissing: "RollcallNodesMissing", Retention: "RollcallRetentionAtRisk",
@@ -157,12 +136,9 @@ func (f *Facts) apiServerHasReturned(a Firing) bool {
 	return a.Name == "APIServerDown" && a.Kept && f.APIServer.UnreachableSince == 0
 }
 
-// notReadyAlerts has the built-in alert about a node that is not ready, and its twins.
-var notReadyAlerts = []string{"NodeNotReady", "KubeNodeNotReady", "KubeNodeUnreachable"}
-
 // nodeHasReturned reports whether an alert calls a node not ready that is ready again. The alert resolves minutes later.
 func (f *Facts) nodeHasReturned(a Firing) bool {
-	if a.Object.Kind != state.KindNode || !slices.Contains(notReadyAlerts, a.Name) {
+	if a.Object.Kind != state.KindNode || !slices.Contains(notReadyAlerts(), a.Name) {
 		return false
 	}
 	node := f.Nodes[a.Object.Name]
@@ -179,18 +155,15 @@ func reports(a Firing, p Problem) bool {
 	if a.Object.Name == "" {
 		return a.Name == totals[p.Type] && (p.Type != Retention || a.Limit == Limit(p.Reason))
 	}
-	words := synonyms[p.Type]
-	if p.Kind == state.KindNode && a.Object.Kind != state.KindNode { // The alert is about one of the node's workloads.
-		words = nil
-	}
-	for _, effect := range p.Effects {
-		words = slices.Concat(words, synonyms[effect])
+	types := slices.Clone(p.Effects)
+	if p.Kind != state.KindNode || a.Object.Kind == state.KindNode { // Otherwise, the alert is about one of the node's workloads.
+		types = append(types, p.Type)
 	}
 	if p.Reason == state.OOMKilled { // This includes a crash loop of OOM kills.
-		words = slices.Concat(words, synonyms[OOMKill])
+		types = append(types, OOMKill)
 	}
 	sameContainer := a.Container == "" || p.Container == "" || a.Container == p.Container || p.Type == CannotStart
-	return sameContainer && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(a.Name, word) })
+	return sameContainer && isAbout(a.Name, types)
 }
 
 func (f *Facts) problemOf(a Firing) Problem {

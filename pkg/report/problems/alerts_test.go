@@ -102,3 +102,12 @@ func TestEntriesOfAlerts(t *testing.T) {
 		})
 	}
 }
+
+func TestAlertIsNotAssignedByItsWords(t *testing.T) {
+	pod := state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "cart-0"}
+	for name, want := range map[string]bool{"KubePodCrashLooping": true, "CrashReportsQueued": false} {
+		if got := reports(Firing{Name: name, Object: pod}, Problem{Type: CrashLoop, Kind: state.KindPod}); got != want {
+			t.Errorf("%s reports a crash loop: %t, want %t", name, got, want)
+		}
+	}
+}

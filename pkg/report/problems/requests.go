@@ -1,8 +1,6 @@
 package problems
 
 import (
-	"strings"
-
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -43,6 +41,8 @@ type RequestLack struct {
 	Type                Type
 	Namespace, Workload string
 	Why                 string
+	// NamesWorkload is set if Why already has the namespace and the name of the workload.
+	NamesWorkload bool
 }
 
 // failingRequests lists the failures, the one with the most failed requests as the worst.
@@ -54,9 +54,4 @@ func failingRequests(f *Facts) (all []Problem) {
 		})
 	}
 	return all
-}
-
-// NamesWorkload reports whether the reason already has the namespace and the name of the workload.
-func (l RequestLack) NamesWorkload() bool {
-	return strings.Contains(l.Why, " "+l.Namespace+"/"+l.Workload+" ")
 }

@@ -170,6 +170,16 @@ type Condition struct {
 	Since  int64  `json:"since,omitempty"`
 }
 
+// ConditionOf returns the condition of a type. It returns the zero Condition if there is none.
+func ConditionOf(all []Condition, conditionType string) Condition {
+	for _, c := range all {
+		if c.Type == conditionType {
+			return c
+		}
+	}
+	return Condition{}
+}
+
 // A Resource is the state of an object other than a pod or a node.
 type Resource struct {
 	// Revision identifies the pod template of a Deployment, StatefulSet or DaemonSet. Images are

@@ -131,7 +131,7 @@ func classify(o *state.Object, c state.Container, t *state.Termination, restarte
 // eviction returns the first eviction of a pod, if there is one.
 func eviction(h *state.History, about Event) []Event {
 	for during, o := range h.States() {
-		c := condition(o.Pod.Conditions, "DisruptionTarget")
+		c := state.ConditionOf(o.Pod.Conditions, "DisruptionTarget")
 		switch {
 		case c.Status == "True":
 			return []Event{about.with(cmp.Or(c.Since, during.From), Eviction, cmp.Or(h.Last().Pod.Reason, c.Reason), "")}
@@ -142,19 +142,12 @@ func eviction(h *state.History, about Event) []Event {
 	return nil
 }
 
-func condition(all []state.Condition, name string) state.Condition {
-	if i := slices.IndexFunc(all, func(c state.Condition) bool { return c.Type == name }); i >= 0 {
-		return all[i]
-	}
-	return state.Condition{}
-}
-
 // nodeEvents returns the creation, the failures, the recoveries and the deletion of a node.
 func nodeEvents(h *state.History, about Event) []Event {
 	all := []Event{about.with(h.Last().Created, NodeAdded, "", "")}
 	var was state.Condition
 	for during, o := range h.States() {
-		is := condition(o.Node.Conditions, "Ready")
+		is := state.ConditionOf(o.Node.Conditions, "Ready")
 		switch at := cmp.Or(is.Since, during.From); {
 		case was.Status == "True" && is.Status != "True":
 			all = append(all, about.with(at, NodeLost, is.Reason, ""))

@@ -107,7 +107,7 @@ func onlyMetric(r *state.Resource) (name string) {
 // IsDisabled reports whether an autoscaler is inactive only because its workload was scaled to zero by hand.
 func IsDisabled(o *state.Object) bool {
 	isAble := !hasCondition(o.Resource, "AbleToScale", "false")
-	return isAble && conditionOf(o.Resource.Conditions, "ScalingActive").Reason == "ScalingDisabled"
+	return isAble && state.ConditionOf(o.Resource.Conditions, "ScalingActive").Reason == "ScalingDisabled"
 }
 
 // limitOf returns the trouble of an autoscaler that its maximum limits, unless it is pinned to one size.
@@ -129,7 +129,7 @@ func hasCondition(r *state.Resource, conditionType, status string) bool {
 }
 
 func troubleOf(r *state.Resource, fault Fault, conditionType string) Trouble {
-	c := conditionOf(r.Conditions, conditionType)
+	c := state.ConditionOf(r.Conditions, conditionType)
 	return Trouble{Fault: fault, Reason: c.Reason, since: c.Since}
 }
 

@@ -35,7 +35,7 @@ func Explain(autoscaler *state.Object, pods []*state.Object) string {
 	current := int(r.Value(autoscalerPrefix + "status_current_replicas"))
 	desired := int(r.Value(autoscalerPrefix + "status_desired_replicas"))
 	failure := FailureOf(autoscaler)
-	limit := conditionOf(r.Conditions, "ScalingLimited").Reason
+	limit := state.ConditionOf(r.Conditions, "ScalingLimited").Reason
 	switch {
 	case failure.Fault != NoFault:
 		return explainFailure(failure, r, pods)

@@ -17,7 +17,7 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 			return false
 		}
 		isNew := o.now-node.Created < startPatience
-		hasJustReturned := o.now-conditionOf(node.Node.Conditions, "Ready").Since < outagePatience
+		hasJustReturned := o.now-state.ConditionOf(node.Node.Conditions, "Ready").Since < outagePatience
 		isSettled := !isLost(node) && !isNew && !hasJustReturned
 		if isSettled {
 			return false
@@ -46,5 +46,5 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 
 // isLost reports whether a node is known not to be ready. node may be nil.
 func isLost(node *state.Object) bool {
-	return node != nil && conditionOf(node.Node.Conditions, "Ready").Status != "True"
+	return node != nil && state.ConditionOf(node.Node.Conditions, "Ready").Status != "True"
 }

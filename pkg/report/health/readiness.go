@@ -75,7 +75,7 @@ func OfPod(o *state.Object) *Readiness {
 	if o.Deleting != 0 || o.Pod.Finished() {
 		return nil
 	}
-	switch status := conditionOf(o.Pod.Conditions, "Ready").Status; {
+	switch status := state.ConditionOf(o.Pod.Conditions, "Ready").Status; {
 	case status == "True":
 		return &Readiness{Ready: 1, Desired: 1}
 	case status != "", o.Pod.Phase == "Pending":
@@ -104,14 +104,4 @@ func OfPods(pods []*state.Object) *Readiness {
 		return nil
 	}
 	return &sum
-}
-
-// conditionOf returns the condition of a type, which is zero if there is none.
-func conditionOf(all []state.Condition, conditionType string) state.Condition {
-	for _, c := range all {
-		if c.Type == conditionType {
-			return c
-		}
-	}
-	return state.Condition{}
 }

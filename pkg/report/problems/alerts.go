@@ -146,7 +146,7 @@ func (f *Facts) nodeHasReturned(a Firing) bool {
 		return false
 	}
 	// An older condition is no return, and may come from a watch that fails.
-	ready := condition(node.Node.Conditions, "Ready")
+	ready := state.ConditionOf(node.Node.Conditions, "Ready")
 	return ready.Status == "True" && ready.Since > a.Since
 }
 

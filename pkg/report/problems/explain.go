@@ -52,13 +52,13 @@ func Explain(alert string, versions []*state.Object, part string) Explanation {
 func explainNode(alert string, node *state.Node, conditionType string) (e Explanation) {
 	switch alert {
 	case "NodeNotReady":
-		ready := condition(node.Conditions, "Ready")
+		ready := state.ConditionOf(node.Conditions, "Ready")
 		e.Since = ready.Since
 		if ready.Status == "Unknown" {
 			e.Text = sentence(silentKubelet)
 		}
 	case "NodeUnderPressure":
-		e.Since = condition(node.Conditions, conditionType).Since
+		e.Since = state.ConditionOf(node.Conditions, conditionType).Since
 	}
 	return e
 }
@@ -73,7 +73,7 @@ func explainPod(alert string, o *state.Object, container string) Explanation {
 	case "PodStuckStarting":
 		return Explanation{Text: awaitedInit(o), Since: scheduledAt(o)}
 	case "PodsUnschedulable":
-		return Explanation{Since: condition(o.Pod.Conditions, "PodScheduled").Since}
+		return Explanation{Since: state.ConditionOf(o.Pod.Conditions, "PodScheduled").Since}
 	case "ContainerNearMemoryLimit":
 		return Explanation{Text: memoryLimit(o, container, "is")}
 	case "ContainerCPUThrottled":
@@ -109,7 +109,7 @@ func explainCrashLoop(o *state.Object, c *state.ContainerStatus) Explanation {
 	if last.Reason == state.OOMKilled {
 		e.Text += " " + memoryLimit(o, c.Name, "is currently")
 	}
-	ready := condition(o.Pod.Conditions, "Ready")
+	ready := state.ConditionOf(o.Pod.Conditions, "Ready")
 	if ready.Status == "False" && last.Finished-ready.Since <= loopLength(c.Restarts, length(last)) {
 		e.Since = min(e.Since, ready.Since)
 	}

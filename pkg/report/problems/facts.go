@@ -171,10 +171,3 @@ func group(all []Problem) []Problem {
 	}
 	return grouped
 }
-
-func condition(all []state.Condition, name string) state.Condition {
-	if i := slices.IndexFunc(all, func(c state.Condition) bool { return c.Type == name }); i >= 0 {
-		return all[i]
-	}
-	return state.Condition{}
-}

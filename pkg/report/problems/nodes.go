@@ -26,7 +26,7 @@ func aboutNode(name string, t Type, s Severity, detail string) Problem {
 
 // notReady reports whether a node is known not to be ready. The node may be nil.
 func notReady(node *state.Object) bool {
-	return node != nil && slices.Contains([]string{"False", "Unknown"}, condition(node.Node.Conditions, "Ready").Status)
+	return node != nil && slices.Contains([]string{"False", "Unknown"}, state.ConditionOf(node.Node.Conditions, "Ready").Status)
 }
 
 // RemovalTaints returns the keys of the taints that announce the removal or the shutdown of a node.
@@ -52,7 +52,7 @@ func leaving(node *state.Object) bool {
 // nodesNotReady reports a cordoned node only as a warning, because it is probably under maintenance.
 func nodesNotReady(f *Facts) (all []Problem) {
 	for name, node := range f.Nodes {
-		ready := condition(node.Node.Conditions, "Ready")
+		ready := state.ConditionOf(node.Node.Conditions, "Ready")
 		starting := ready.Status == "False" && f.Now-node.Created < patience
 		if !notReady(node) || starting || leaving(node) {
 			continue
@@ -101,7 +101,7 @@ func nodesMissing(f *Facts) (all []Problem) {
 		}
 		p := aboutNode(m.Node, NodeMissing, Critical, fmt.Sprintf("The node has no recent samples (%s).", m.Outcome))
 		if node := f.Nodes[m.Node]; node != nil {
-			ready := condition(node.Node.Conditions, "Ready")
+			ready := state.ConditionOf(node.Node.Conditions, "Ready")
 			if notReady(node) || leaving(node) || f.Now-max(node.Created, ready.Since) < agentStart {
 				continue
 			}

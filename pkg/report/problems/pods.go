@@ -170,7 +170,7 @@ func cannotStart(now int64, name Name, o *state.Object, c *state.ContainerStatus
 // pending returns the problem of a pending pod that has waited too long. A pod with a scheduling gate
 // waits on purpose.
 func pending(now int64, name Name, o *state.Object) (Problem, bool) {
-	scheduled := condition(o.Pod.Conditions, "PodScheduled")
+	scheduled := state.ConditionOf(o.Pod.Conditions, "PodScheduled")
 	p := aboutPod(name, o, "", Pending, Warning)
 	if o.Pod.Node == "" {
 		p.Since, p.Reason, p.Detail = o.Created, scheduled.Reason, "The pod is waiting for a node."
@@ -190,7 +190,7 @@ func pending(now int64, name Name, o *state.Object) (Problem, bool) {
 
 // scheduledAt returns when a pod got its node, in Unix seconds.
 func scheduledAt(o *state.Object) int64 {
-	return max(o.Created, condition(o.Pod.Conditions, "PodScheduled").Since)
+	return max(o.Created, state.ConditionOf(o.Pod.Conditions, "PodScheduled").Since)
 }
 
 // awaitedInit returns a sentence about a pod's running init container, or "" if there is none.

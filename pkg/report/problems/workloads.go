@@ -47,7 +47,7 @@ func (f *Facts) outageOf(h *state.History) *health.Outage {
 	}
 	var lastChange int64
 	for _, o := range f.podsOf(ownerOfHistory(h)) {
-		lastChange = max(lastChange, o.Created, condition(o.Pod.Conditions, "Ready").Since)
+		lastChange = max(lastChange, o.Created, state.ConditionOf(o.Pod.Conditions, "Ready").Since)
 	}
 	outage.Backdate(lastChange)
 	return outage

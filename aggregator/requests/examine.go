@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -18,8 +19,6 @@ const (
 	maxSuspects = 50
 	// examineTimeout limits the time for one namespace, so that it cannot take the time of the others.
 	examineTimeout = 10 * time.Second
-	// rolloutReach is how long before the first errors a rollout is worth naming, in seconds.
-	rolloutReach = 30 * 60
 )
 
 // An examiner judges the suspects of one check.
@@ -114,7 +113,7 @@ func (x examiner) describe(ctx context.Context, r *reader, w *apiv1.Workload, fo
 		}
 	}
 	switch rolledOut := x.lastRollout(ref); {
-	case rolledOut == 0, cmp.Or(p.Since, found.began)-rolledOut > rolloutReach:
+	case rolledOut == 0, cmp.Or(p.Since, found.began)-rolledOut > health.RolloutReach:
 	case p.Since == 0:
 		p.Detail += " It has had a recent rollout."
 	case rolledOut <= p.Since:

@@ -18,8 +18,6 @@ import (
 const (
 	// newRollout is how long a finished rollout is the likely cause of pods that fail.
 	newRollout = 3600
-	// rolloutReach is how long after a rollout a workload may begin to fail because of it.
-	rolloutReach = 15 * 60
 	// controllerLag is how long after its first pod a rollout may be recorded.
 	controllerLag = 30
 )
@@ -94,7 +92,7 @@ func (all *inventory) isToBlame(w state.Ref, rollout health.Rollout) bool {
 			pod := all.facts.Pods[problems.Name{Namespace: p.Namespace, Name: p.Name}]
 			return !isOld(pod) && (isNew || isUnfinished)
 		case problems.NoReadyPod, problems.FailingRequests:
-			return p.Since >= rollout.At-controllerLag && p.Since <= rollout.At+rolloutReach
+			return p.Since >= rollout.At-controllerLag && p.Since <= rollout.At+health.RolloutReach
 		default:
 			return false
 		}

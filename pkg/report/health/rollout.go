@@ -6,6 +6,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// RolloutReach is how long after a rollout a workload may begin to fail because of it, in seconds. By default, a Deployment
+// has 10 minutes to make progress, and errors take up to 5 more to show. A longer reach would blame rollouts for unrelated
+// faults, and advise users to undo them.
+const RolloutReach = 15 * 60
+
 // A Rollout is a change of a workload's pod template.
 type Rollout struct {
 	// At is in Unix seconds.

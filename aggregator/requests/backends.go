@@ -8,7 +8,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -23,7 +22,7 @@ func (r *reader) callerFeeds(all []*apiv1.Workload) (feeds []feed) {
 			continue
 		}
 		if why := r.Objects.Unknown(); why != "" {
-			r.note([]string{"the requests at proxies may be missing, because " + why})
+			r.lacks.add("the requests at proxies may be missing, because " + why)
 		}
 		patterns := map[state.Owner]string{}
 		for _, w := range all {
@@ -82,7 +81,7 @@ func (c convention) undisplaced(b backend) (ms model.Matchers) {
 }
 
 // noteUnattributed states which proxies may have counted requests of a workload that its readings lack, and why.
-func (r *reader) noteUnattributed(ctx context.Context, w *apiv1.Workload, readings []reading, p period.Period) {
+func (r *reader) noteUnattributed(ctx context.Context, w *apiv1.Workload, readings []reading, p Span) {
 	backends := r.describeObjects(w).Backends
 	for _, c := range proxies {
 		if len(c.backends) == 0 {
@@ -107,7 +106,7 @@ func (r *reader) noteUnattributed(ctx context.Context, w *apiv1.Workload, readin
 }
 
 // whyUnattributed returns the reason of the first backend that has series and is not attributed, or "".
-func (r *reader) whyUnattributed(ctx context.Context, c convention, w *apiv1.Workload, backends []serving.Backend, p period.Period) string {
+func (r *reader) whyUnattributed(ctx context.Context, c convention, w *apiv1.Workload, backends []serving.Backend, p Span) string {
 	backends = slices.DeleteFunc(slices.Clone(backends), func(b serving.Backend) bool { return b.Naming != c.naming || b.Unattributed == "" })
 	if len(backends) == 0 {
 		return ""

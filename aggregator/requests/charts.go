@@ -11,7 +11,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -39,7 +38,7 @@ type charter struct {
 }
 
 // addCharts sets the charts of a workload, and the notes on those that it cannot have.
-func (r *reader) addCharts(ctx context.Context, c choice, w *apiv1.Workload, p period.Period) {
+func (r *reader) addCharts(ctx context.Context, c choice, w *apiv1.Workload, p Span) {
 	counters := map[*counts]charter{}
 	counterOf := func(of reading) charter {
 		if _, ok := counters[of.counts]; !ok {
@@ -59,10 +58,10 @@ func (r *reader) addCharts(ctx context.Context, c choice, w *apiv1.Workload, p p
 }
 
 // newCharter returns the charter of a feed's counter.
-func (r *reader) newCharter(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) charter {
+func (r *reader) newCharter(ctx context.Context, f feed, w *apiv1.Workload, p Span) charter {
 	c := charter{feed: f, workload: w, shape: r.shapeOf(ctx, f, f.selector(w, nil), f.requests(), p)}
 	c.mayRepeat = f.scrapes.hasTwinServices || len(c.shape[targets.JobLabel]) > 1
-	c.window = max(minWindow, 60*int64(math.Round(float64(lengthOf(p))/windowsPerChart/60)))
+	c.window = max(minWindow, 60*int64(math.Round(float64(p.seconds())/windowsPerChart/60)))
 	// Over a long period, only the job's name shows that scrapes are slow.
 	if f.isSlow || c.shape.has(targets.JobLabel, ".*-slow") {
 		c.window = max(c.window, slowWindow)

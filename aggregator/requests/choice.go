@@ -62,7 +62,7 @@ func (r reading) merit(busiest float64) (points int) {
 // because they are scraped at different times.
 func (r reading) failsMoreThan(other reading) bool {
 	const minFactor, minMissed = 1.2, 3
-	seen := other.failuresPerSecond() * float64(lengthOf(r.during))
+	seen := other.failuresPerSecond() * float64(r.during.seconds())
 	return r.failed >= max(minFactor*seen, seen+minMissed, seen+notableShare*r.requests)
 }
 

@@ -6,19 +6,18 @@ import (
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // sampleOf returns the counts of a cohort in parts of a period. It has more parts if there are enough requests for them.
-func (r *reader) sampleOf(ctx context.Context, c *cohort, p period.Period) sample {
+func (r *reader) sampleOf(ctx context.Context, c *cohort, p Span) sample {
 	const maxParts = 12
 	partLength := int64(minLength)
 	if c.feed.isSlow {
 		partLength = slowWindow
 	}
-	parts := min(maxParts, int(lengthOf(p)/partLength), int(min(c.counts.requests, maxCount)/minRequests))
+	parts := min(maxParts, int(p.seconds()/partLength), int(min(c.counts.requests, maxCount)/minRequests))
 	parts = max(3, parts/3*3)
-	s := sample{seconds: lengthOf(p), isPartial: len(r.lacks) > 0}
+	s := sample{seconds: p.seconds(), isPartial: len(r.lacks) > 0}
 	for _, t := range r.tallies(ctx, c.feed, c.workload, p, parts) {
 		s.parts = append(s.parts, sumOf(t.of(c.has)))
 	}
@@ -68,7 +67,7 @@ func (r *reader) compare(ctx context.Context, before, after *cohort) judgement {
 	switch {
 	case before.serving.Empty() || after.serving.Empty():
 		return judgement{outcome: inseparable}
-	case lengthOf(after.sampled) < minJudged:
+	case after.sampled.seconds() < minJudged:
 		return judgement{outcome: tooEarly}
 	case before.sampled.Empty():
 		return judgement{outcome: tooBrief}
@@ -76,10 +75,10 @@ func (r *reader) compare(ctx context.Context, before, after *cohort) judgement {
 		return judgement{outcome: tooFew}
 	case len(raisedIn(before.counts, after.counts)) == 0:
 		return judgement{outcome: notWorse}
-	case lengthOf(before.sampled) < minBaseline:
+	case before.sampled.seconds() < minBaseline:
 		return judgement{outcome: tooBrief}
 	}
-	first := period.Period{From: after.serving.From, To: min(after.serving.To, after.serving.From+sampleLength)}
+	first := Span{From: after.serving.From, To: min(after.serving.To, after.serving.From+sampleLength)}
 	var usual, late sample
 	r.withoutLacks(func() { // The figures have the warnings of these times.
 		usual = r.sampleOf(ctx, before, before.sampled)

@@ -8,7 +8,6 @@ import (
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // quantile is that of the latency.
@@ -119,11 +118,11 @@ func (c *counts) bucketOfP95() (lower, upper float64) {
 }
 
 // traffic converts the counts of a period to their API type.
-func (c *counts) traffic(f feed, p period.Period) *apiv1.Traffic {
+func (c *counts) traffic(f feed, p Span) *apiv1.Traffic {
 	p95, bound := c.p95()
 	t := &apiv1.Traffic{
 		Metric: f.requests(), Source: f.place(), From: p.From, To: p.To,
-		Count: int64(math.Round(min(c.requests, maxCount))), PerSecond: c.requests / float64(lengthOf(p)),
+		Count: int64(math.Round(min(c.requests, maxCount))), PerSecond: c.requests / float64(p.seconds()),
 		ErrorRatio: known(c.errorRatio()), Mean: known(c.mean()), P95: known(p95), P95Bound: bound,
 	}
 	if t.ErrorRatio != nil {

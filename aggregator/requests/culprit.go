@@ -85,7 +85,7 @@ func (r *reader) durationsOf(ctx context.Context, c *cohort) map[string]*counts 
 	s := f.selector(c.workload, f.endpoints).With(f.withoutStreams(httpLabels(f.statuses))...)
 	var terms []string
 	for _, suffix := range []string{"_sum", "_count"} {
-		sum := aggregation("sum", f.endpoints, over("increase", s, f.duration+suffix, lengthOf(c.sampled)))
+		sum := aggregation("sum", f.endpoints, over("increase", s, f.duration+suffix, c.sampled.seconds()))
 		terms = append(terms, withSuffix(sum, suffix))
 	}
 	all := map[string]*counts{}

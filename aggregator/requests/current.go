@@ -10,7 +10,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -56,9 +55,9 @@ func (c *Current) Suspect(w state.Ref) *apiv1.Traffic { return c.checks.Failures
 
 // Add sets the traffic of some workloads, and returns what it lacks. rights identifies the rights of the caller. It reads the namespaces
 // in the order of the workloads, until ctx ends. If cached is set, it sends no query.
-func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHealth, cached bool) (lacks []string) {
+func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHealth, cached bool) []string {
 	isInstrumented := c.checks.Failures.cfg.instrumented()
-	warnings := new(reader)
+	var lacks lackList
 	var namespaces []string
 	unread := map[string][]*apiv1.WorkloadHealth{}
 	for i := range all {
@@ -69,7 +68,7 @@ func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHe
 		figures, _ := c.cache.Get(currentKey{rights, w.Ref()})
 		if time.Since(figures.read) < currentMaxAge {
 			figures.applyTo(w)
-			warnings.note(figures.lacks)
+			lacks.add(figures.lacks...)
 			continue
 		}
 		w.TrafficUnread = w.Traffic == nil
@@ -79,7 +78,7 @@ func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHe
 		unread[w.Namespace] = append(unread[w.Namespace], w)
 	}
 	if cached {
-		return warningsOf(outagesOf(all), warnings.lacks)
+		return warningsOf(outagesOf(all), lacks)
 	}
 	var mu sync.Mutex
 	var workers errgroup.Group
@@ -87,17 +86,17 @@ func (c *Current) Add(ctx context.Context, rights string, all []apiv1.WorkloadHe
 	for _, namespace := range namespaces {
 		workers.Go(func() error {
 			return obs.Guard(c.checks.Failures.cfg.Log, func() error {
-				lacks := c.read(ctx, rights, unread[namespace])
+				ofNamespace := c.read(ctx, rights, unread[namespace])
 				mu.Lock()
 				defer mu.Unlock()
-				warnings.note(lacks)
+				lacks.add(ofNamespace...)
 				return nil
 			})
 		})
 	}
 	_ = workers.Wait() // The workloads of a read that has panicked remain unread.
-	slices.Sort(warnings.lacks)
-	return warningsOf(outagesOf(all), warnings.lacks)
+	slices.Sort(lacks)
+	return warningsOf(outagesOf(all), lacks)
 }
 
 func outagesOf(all []apiv1.WorkloadHealth) (clauses []string) {
@@ -120,7 +119,7 @@ func (c *Current) read(ctx context.Context, rights string, all []*apiv1.Workload
 	}
 	now := time.Now()
 	r := &reader{Inputs: c.inputs}
-	outages := r.summarize(ctx, workloads, period.Period{From: now.Unix() - currentLength, To: now.Unix()})
+	outages := r.summarize(ctx, workloads, Span{From: now.Unix() - currentLength, To: now.Unix()})
 	switch {
 	case ctx.Err() != nil:
 		return nil

@@ -9,7 +9,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // maxFeeds limits the pods' own metrics in one request. Each takes one query. It takes more only for new or slowly scraped
@@ -19,16 +18,16 @@ const maxFeeds = 32
 // A reading is what a feed has counted of one workload.
 type reading struct {
 	feed   feed
-	during period.Period
+	during Span
 	*counts
 }
 
-func (r reading) perSecond() float64 { return r.requests / float64(lengthOf(r.during)) }
+func (r reading) perSecond() float64 { return r.requests / float64(r.during.seconds()) }
 
-func (r reading) failuresPerSecond() float64 { return r.failed / float64(lengthOf(r.during)) }
+func (r reading) failuresPerSecond() float64 { return r.failed / float64(r.during.seconds()) }
 
 // detect returns the readings of each of some workloads in a namespace: from their pods, from collectors, and from proxies.
-func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p period.Period) map[*apiv1.Workload][]reading {
+func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p Span) map[*apiv1.Workload][]reading {
 	var only *apiv1.Workload
 	if len(all) == 1 {
 		only = all[0]
@@ -47,7 +46,7 @@ func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p period.Per
 }
 
 // ownFeeds returns the feeds that the pods of a workload serve, or the pods of the namespace if w is nil.
-func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) (all []feed) {
+func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Workload, p Span) (all []feed) {
 	followed := r.conventionsIn(ctx, namespace, w, p)
 	if len(followed) == 0 {
 		return nil
@@ -66,9 +65,9 @@ func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Worklo
 
 // readFeed returns the readings of those workloads that have one. only is nil unless the request is for a single workload.
 // A workload that is scraped too rarely for the period gets a longer one.
-func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) map[*apiv1.Workload]reading {
+func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[*apiv1.Workload]reading {
 	whole := r.tallies(ctx, f, only, p, 1)[0]
-	byPeriod := map[period.Period]tally{p: whole}
+	byPeriod := map[Span]tally{p: whole}
 	var present presence
 	found := map[*apiv1.Workload]reading{}
 	var slow []*apiv1.Workload
@@ -86,7 +85,7 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 		case absent:
 			continue
 		case rarelyScraped:
-			if lengthOf(p) < slowWindow {
+			if p.seconds() < slowWindow {
 				slow = append(slow, w)
 				continue
 			}
@@ -109,13 +108,13 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 	}
 	if len(slow) > 0 {
 		f.isSlow = true
-		maps.Copy(found, r.readFeed(ctx, f, only, slow, period.Period{From: p.To - slowWindow, To: p.To}))
+		maps.Copy(found, r.readFeed(ctx, f, only, slow, Span{From: p.To - slowWindow, To: p.To}))
 	}
 	return found
 }
 
 // conventionsIn returns the conventions that the pods of a workload follow, or the pods of the namespace if w is nil.
-func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) []convention {
+func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.Workload, p Span) []convention {
 	if r.err != nil {
 		return nil
 	}
@@ -124,10 +123,10 @@ func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.W
 	r.err = err
 	all := slices.DeleteFunc(conventionsOf(names), func(c convention) bool { return c.isOutbound })
 	if len(all) == 0 { // Otherwise the queries of the feeds report what they lack.
-		r.note(lacks)
+		r.lacks.add(lacks...)
 	}
 	if len(all) > maxFeeds {
-		r.note([]string{fmt.Sprintf("only %d of the pods' %d metrics of requests were read", maxFeeds, len(all))})
+		r.lacks.add(fmt.Sprintf("only %d of the pods' %d metrics of requests were read", maxFeeds, len(all)))
 		return all[:maxFeeds]
 	}
 	return all

@@ -15,5 +15,5 @@
 //	rollouts.go   the periodic check for bad rollouts
 //	checks.go     the results of both, for problems and alerts
 //
-// Times are in Unix seconds. As in PromQL, a period here excludes its start and includes its end.
+// Times are in Unix seconds. Queries cover a [Span], which has the ends of a range in PromQL.
 package requests

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // maxQuoted limits the value of a label in a sentence, in bytes.
@@ -25,12 +24,12 @@ type breakdown struct {
 }
 
 // failuresOf counts the failed requests of a workload. endpoints has the labels that may name their endpoint.
-func (r *reader) failuresOf(ctx context.Context, f feed, w *apiv1.Workload, p period.Period, endpoints []string) breakdown {
+func (r *reader) failuresOf(ctx context.Context, f feed, w *apiv1.Workload, p Span, endpoints []string) breakdown {
 	by := slices.Concat(f.statusLabels(), endpoints)
 	ofPods := append([]string{model.PodLabel, f.ownerLabel}, by...)
 	var terms []string
 	for _, s := range f.statuses {
-		failed := over("increase", f.selector(w, f.endpoints).With(f.failure(s)...), f.requests(), lengthOf(p))
+		failed := over("increase", f.selector(w, f.endpoints).With(f.failure(s)...), f.requests(), p.seconds())
 		terms = append(terms, aggregation("sum", append(f.scrapeLabels(), ofPods...), failed))
 	}
 	// A pod that two jobs scrape counts once.

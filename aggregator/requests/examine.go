@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -58,7 +57,7 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 			e.lacks[ref] = problems.RequestLack{Why: fmt.Sprintf("more than %d workloads of a namespace have errors", maxSuspects)}
 		}
 	}
-	p := period.Period{From: e.began.Unix() - currentLength, To: e.began.Unix()}
+	p := Span{From: e.began.Unix() - currentLength, To: e.began.Unix()}
 	shared := &reader{Inputs: x.inputs}
 	readings, outages := shared.detectCurrent(ctx, all, p)
 	for i, w := range all {

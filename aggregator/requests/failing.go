@@ -10,7 +10,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
@@ -39,7 +38,7 @@ var partitions = []partition{{failingLength, 3}, {270, 2}, {380, 2}}
 // A failure describes the requests of a workload that keep failing.
 type failure struct {
 	feed   feed
-	during period.Period
+	during Span
 	// began is the latest time at which the errors can have begun.
 	began int64
 	// counts covers the windows in which the errors were high, and seconds is their length.
@@ -79,7 +78,7 @@ func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []re
 		}
 		windows, p := r.recentWindows(ctx, one.feed, w, end)
 		if len(windows) == 0 {
-			isYoung := lengthOf(one.during) < currentLength
+			isYoung := one.during.seconds() < currentLength
 			isKnown = isKnown && isYoung
 			continue
 		}
@@ -91,8 +90,8 @@ func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []re
 	return nil, isKnown
 }
 
-func newFailure(f feed, p period.Period, windows []*counts, threshold float64) *failure {
-	window := lengthOf(p) / int64(len(windows))
+func newFailure(f feed, p Span, windows []*counts, threshold float64) *failure {
+	window := p.seconds() / int64(len(windows))
 	high := slices.DeleteFunc(windows, func(c *counts) bool { return !exceeds(c, threshold) })
 	if len(high) > 2 { // The errors may have begun within the first window.
 		high = high[1:]
@@ -110,7 +109,7 @@ func (r *reader) earlierOnset(ctx context.Context, w *apiv1.Workload, of *failur
 	part := max(minLength, of.began-of.during.From)
 	end := of.during.From - part // A check needs some minutes to notice errors.
 	read := func(parts int) (all []tally) {
-		r.withoutLacks(func() { all = r.tallies(ctx, f, w, period.Period{From: end - int64(parts)*part, To: end}, parts) })
+		r.withoutLacks(func() { all = r.tallies(ctx, f, w, Span{From: end - int64(parts)*part, To: end}, parts) })
 		return all
 	}
 	isHigh := func(t tally) bool { return exceeds(sumOf(t.of(isOwn)), r.threshold(w)) }
@@ -131,12 +130,12 @@ func (r *reader) earlierOnset(ctx context.Context, w *apiv1.Workload, of *failur
 }
 
 // recentWindows returns the counts of the first partition that suits the interval of the scrapes, the oldest first, or nil.
-func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, end int64) ([]*counts, period.Period) {
+func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, end int64) ([]*counts, Span) {
 	f.counter = f.requests()
 	f.duration = ""
 	isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
 	for _, part := range f.partitions() {
-		p := period.Period{From: end - part.seconds, To: end}
+		p := Span{From: end - part.seconds, To: end}
 		var windows []*counts
 		for _, t := range r.tallies(ctx, f, w, p, part.windows) {
 			if t.isMostlyCounted(isOwn) {
@@ -147,7 +146,7 @@ func (r *reader) recentWindows(ctx context.Context, f feed, w *apiv1.Workload, e
 			return windows, p
 		}
 	}
-	return nil, period.Period{}
+	return nil, Span{}
 }
 
 // isFailing reports whether the errors exceed a threshold in every window, and by more than chance. A problem lasts until they

@@ -17,7 +17,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
@@ -26,7 +25,7 @@ const onset = 600
 
 func (m *memory) batch(ctx context.Context, queries []promql.Query) (all []promql.BatchResult) {
 	for _, q := range queries {
-		matrix, _, err := m.Range(ctx, q.Text, period.Period{From: q.Time.Unix() - 1, To: q.Time.Unix()}, 1)
+		matrix, _, err := m.Range(ctx, q.Text, Span{From: q.Time.Unix() - 1, To: q.Time.Unix()}, 1)
 		var vector engine.Vector
 		for _, s := range matrix {
 			vector = append(vector, engine.Sample{Metric: s.Metric, F: s.Floats[0].F})

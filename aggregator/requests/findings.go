@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A finding is the result of examining a rollout.
@@ -34,10 +33,10 @@ func (s *Rollouts) find(ctx context.Context, of rollout) finding {
 
 func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) finding {
 	now := time.Now()
-	p := period.Period{From: of.at - warmUp - sampleLength, To: now.Unix()}
+	p := Span{From: of.at - warmUp - sampleLength, To: now.Unix()}
 	w := &apiv1.Workload{Namespace: of.workload.Namespace, Kind: string(of.workload.Kind), Name: of.workload.Name}
 	r := &reader{Inputs: s.cfg.Inputs}
-	readings := r.detect(ctx, []*apiv1.Workload{w}, lastOf(p, currentLength))[w]
+	readings := r.detect(ctx, []*apiv1.Workload{w}, p.last(currentLength))[w]
 	hasPresent := r.err == nil && len(r.lacks) == 0
 	if len(readings) == 0 { // A bad revision may have stopped serving its metrics.
 		found := finding{verdict: last.verdict, isKnown: hasPresent, expires: now.Add(shortUse)}

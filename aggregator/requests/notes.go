@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -30,7 +29,7 @@ func addNote(w *apiv1.Workload, format string, names ...any) {
 }
 
 // whyNoTraffic returns a sentence for a workload without readings.
-func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.Period) string {
+func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p Span) string {
 	if r.hasSharedJob {
 		return "Its requests cannot be told from those of other pods that send the same service name to the collector. " +
 			"Turn on resource_to_telemetry_conversion in the collector's Prometheus exporter."
@@ -51,12 +50,12 @@ func (r *reader) whyNoTraffic(ctx context.Context, w *apiv1.Workload, p period.P
 }
 
 // relays reports whether a workload's pods have a convention's series only from other senders.
-func (r *reader) relays(ctx context.Context, c convention, w *apiv1.Workload, p period.Period) bool {
+func (r *reader) relays(ctx context.Context, c convention, w *apiv1.Workload, p Span) bool {
 	if !c.mayBeRelayed {
 		return false
 	}
 	present := func(ms ...*labels.Matcher) string {
-		return aggregation("group", nil, over("present_over_time", podsOf(w).With(ms...), c.requests(), lengthOf(p)))
+		return aggregation("group", nil, over("present_over_time", podsOf(w).With(ms...), c.requests(), p.seconds()))
 	}
 	served := present(r.scrapesIn(ctx, w.Namespace, w, p).withoutRelayed()...)
 	// A collector's monitor may have given the series the labels of their sender.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -40,7 +39,7 @@ type podsByPort map[scrapedPort][]string
 
 // detectCurrent is like detect for a period whose figures stand for its end. It omits the readings of pods whose targets are all
 // down then, because the requests before the outage would pass for a lower rate.
-func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p period.Period) (map[*apiv1.Workload][]reading, map[*apiv1.Workload]outage) {
+func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p Span) (map[*apiv1.Workload][]reading, map[*apiv1.Workload]outage) {
 	readings := r.detect(ctx, all, p)
 	outages := map[*apiv1.Workload]outage{}
 	var only *apiv1.Workload
@@ -72,7 +71,7 @@ func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p per
 
 // targetsAt returns the targets that are up, or down, at the end of a period. It covers the namespace if w is nil. It omits the
 // pods that are ending, because their servers stop before their targets are removed.
-func (r *reader) targetsAt(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period, isUp bool) podsByPort {
+func (r *reader) targetsAt(ctx context.Context, namespace string, w *apiv1.Workload, p Span, isUp bool) podsByPort {
 	filter := " == 0"
 	if isUp {
 		filter = " > 0"
@@ -112,8 +111,8 @@ func (all podsByPort) of(w *apiv1.Workload) podsByPort {
 }
 
 // outageOf judges the targets of a workload that are down. A pod that is starting has served no metric yet.
-func (r *reader) outageOf(ctx context.Context, w *apiv1.Workload, down podsByPort, p period.Period) outage {
-	earlier := period.Period{From: p.To - outageReach, To: p.To}
+func (r *reader) outageOf(ctx context.Context, w *apiv1.Workload, down podsByPort, p Span) outage {
+	earlier := Span{From: p.To - outageReach, To: p.To}
 	byName := func(a, b scrapedPort) int { return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.port, b.port)) }
 	for _, at := range slices.SortedFunc(maps.Keys(down), byName) {
 		pods := down[at]
@@ -135,7 +134,7 @@ func (r *reader) outageOf(ctx context.Context, w *apiv1.Workload, down podsByPor
 }
 
 // haveServed reports whether the target of any of some pods has had a metric of requests in a period. It reads no samples.
-func (r *reader) haveServed(ctx context.Context, namespace string, at scrapedPort, pods []string, p period.Period) bool {
+func (r *reader) haveServed(ctx context.Context, namespace string, at scrapedPort, pods []string, p Span) bool {
 	if r.err != nil {
 		return false
 	}

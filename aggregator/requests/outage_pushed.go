@@ -8,7 +8,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // pushReach is how long a running pod counts as a sender after its last push, in seconds. Unlike [outageReach], it needs
@@ -20,7 +19,7 @@ const pushReach = 3600
 type pushers struct{ current, silent []string }
 
 // pushersAt returns the pushers at the end of a period. It covers the namespace if w is nil.
-func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) pushers {
+func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workload, p Span) pushers {
 	scope := func(metric string) model.Matchers {
 		ms := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, metric)...), model.Equal(senderNamespaceLabel, namespace)}
 		if w != nil {
@@ -55,7 +54,7 @@ func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workl
 }
 
 // runningSenders returns the sorted running pods in the results of any of some expressions.
-func (r *reader) runningSenders(ctx context.Context, namespace string, expressions []string, p period.Period) (pods []string) {
+func (r *reader) runningSenders(ctx context.Context, namespace string, expressions []string, p Span) (pods []string) {
 	if len(expressions) == 0 {
 		return nil
 	}

@@ -5,24 +5,23 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // presenceStep is the precision of a [presence] in seconds: the usual interval of scrapes.
 const presenceStep = 30
 
 // A presence has the part of a period from the first to the last series of each owner; see ownerLabel in [feed].
-type presence map[string]period.Period
+type presence map[string]Span
 
 // presenceIn returns that of a workload, or of all if w is nil.
-func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p period.Period) presence {
-	parts := max(1, min(lengthOf(p), sampleLength)/presenceStep)
-	firstStep := p.To - (parts-1)*(lengthOf(p)/parts)
+func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p Span) presence {
+	parts := max(1, min(p.seconds(), sampleLength)/presenceStep)
+	firstStep := p.To - (parts-1)*(p.seconds()/parts)
 	text := aggregation("group", []string{f.ownerLabel}, f.selector(w, f.endpoints).Selector(f.requests()))
 	found := presence{}
 	r.withoutLacks(func() {
 		for _, series := range r.query(ctx, text, p, int(parts)) {
-			seen := period.Period{From: series.Floats[0].T / 1000, To: series.Floats[len(series.Floats)-1].T / 1000}
+			seen := Span{From: series.Floats[0].T / 1000, To: series.Floats[len(series.Floats)-1].T / 1000}
 			if seen.From == firstStep {
 				seen.From = p.From
 			}
@@ -34,7 +33,7 @@ func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p pe
 
 // trim returns the period without the time before the first series of some owners, as just after their creation.
 // It is empty if less than minLength remains, because some pods then have too few scrapes to count.
-func (s presence) trim(p period.Period, isSelected func(owner string) bool) period.Period {
+func (s presence) trim(p Span, isSelected func(owner string) bool) Span {
 	var starts []int64
 	for owner, seen := range s {
 		if isSelected(owner) {
@@ -45,8 +44,8 @@ func (s presence) trim(p period.Period, isSelected func(owner string) bool) peri
 		return p
 	}
 	p.From = slices.Min(starts)
-	if lengthOf(p) < minLength {
-		return period.Period{}
+	if p.seconds() < minLength {
+		return Span{}
 	}
 	return p
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
@@ -49,7 +48,7 @@ type probeGroup struct {
 
 // groupByProbes finds the endpoints that get no more requests than the pods' declared probes and scrapes. It needs a query only if
 // a pod declares an unusual path. only is as in [reader.readFeed].
-func (r *reader) groupByProbes(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) (groups []probeGroup) {
+func (r *reader) groupByProbes(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p Span) (groups []probeGroup) {
 	declared := map[*apiv1.Workload]map[string]float64{}
 	paths := map[string]float64{}
 	for _, w := range all {
@@ -134,14 +133,14 @@ func (all ratesByPod) highest(isSelected func(pod string) bool) map[labels.Label
 }
 
 // endpointRates returns the rates of some paths, under any label that may name an endpoint.
-func (r *reader) endpointRates(ctx context.Context, f feed, w *apiv1.Workload, paths []string, p period.Period) ratesByPod {
+func (r *reader) endpointRates(ctx context.Context, f feed, w *apiv1.Workload, paths []string, p Span) ratesByPod {
 	var terms []string
 	for _, label := range f.endpoints {
 		s := f.selector(w, nil).With(model.AnyOf(label, paths...))
 		if label == portLabel { // A port may be named like a path without its slash.
 			s = s.With(model.Matching(label, "/.*"))
 		}
-		terms = append(terms, aggregation("sum", append(f.tallyLabels(), label), over("rate", s, f.requests(), lengthOf(p))))
+		terms = append(terms, aggregation("sum", append(f.tallyLabels(), label), over("rate", s, f.requests(), p.seconds())))
 	}
 	found := ratesByPod{}
 	if len(terms) == 0 {

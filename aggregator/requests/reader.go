@@ -3,23 +3,19 @@ package requests
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // A reader runs the queries of one request. After the first error, it returns no series.
 type reader struct {
 	Inputs
-	// lacks describes the missing data.
-	lacks []string
+	lacks lackList
 	err   error
 	// described caches the objects of each workload.
 	described map[*apiv1.Workload]serving.Workload
@@ -41,13 +37,13 @@ func (r *reader) describeObjects(w *apiv1.Workload) serving.Workload {
 	return described
 }
 
-func (r *reader) query(ctx context.Context, text string, p period.Period, parts int) engine.Matrix {
+func (r *reader) query(ctx context.Context, text string, p Span, parts int) engine.Matrix {
 	if r.err != nil {
 		return nil
 	}
 	matrix, lacks, err := r.Store.Range(ctx, text, p, parts)
 	r.err = err
-	r.note(lacks)
+	r.lacks.add(lacks...)
 	return matrix
 }
 
@@ -58,29 +54,13 @@ func (r *reader) withoutLacks(run func()) {
 	r.lacks = r.lacks[:noted]
 }
 
-func (r *reader) note(lacks []string) {
-	for _, text := range lacks {
-		text = strings.TrimPrefix(text, "PromQL warning: ")
-		if !slices.Contains(r.lacks, text) {
-			r.lacks = append(r.lacks, text)
-		}
-	}
-}
-
-func lengthOf(p period.Period) int64 { return p.To - p.From }
-
-// lastOf returns up to some seconds at the end of a period.
-func lastOf(p period.Period, seconds int64) period.Period {
-	return period.Period{From: max(p.From, p.To-seconds), To: p.To}
-}
-
 // Revisions lists those of a workload, without their usage. *workload.Source implements it.
 type Revisions interface {
 	Revisions(ctx context.Context, q apiv1.WorkloadRequest) ([]apiv1.Revision, coverage.Coverage, error)
 }
 
 // revisionsIn returns the revisions of a workload in a period, and reports whether none can be missing.
-func (r *reader) revisionsIn(ctx context.Context, from Revisions, w *apiv1.Workload, p period.Period) (_ []apiv1.Revision, isWhole bool) {
+func (r *reader) revisionsIn(ctx context.Context, from Revisions, w *apiv1.Workload, p Span) (_ []apiv1.Revision, isWhole bool) {
 	deadline, _ := ctx.Deadline()
 	all, covered, err := from.Revisions(ctx, apiv1.WorkloadRequest{Namespace: w.Namespace, Workload: ownerOf(w), From: p.From, To: p.To, Timeout: time.Until(deadline)})
 	r.err = cmp.Or(r.err, err)

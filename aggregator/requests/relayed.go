@@ -11,7 +11,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -53,7 +52,7 @@ func (f feed) partitions() []partition {
 }
 
 // relayedFeeds returns the feeds in which collectors report on some workloads of a namespace. only is as in [reader.readFeed].
-func (r *reader) relayedFeeds(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) (feeds []feed) {
+func (r *reader) relayedFeeds(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p Span) (feeds []feed) {
 	namespace := all[0].Namespace
 	relayed := slices.DeleteFunc(slices.Clone(conventions), func(c convention) bool {
 		return !c.mayBeRelayed || !r.mayReport(namespace, c.requests())
@@ -83,7 +82,7 @@ func senderJob(series labels.Labels) labels.Label {
 }
 
 // senderJobs returns patterns for the jobs whose senders are all pods of one workload, by the label that has these jobs.
-func (r *reader) senderJobs(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p period.Period) map[string]map[state.Owner]string {
+func (r *reader) senderJobs(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[string]map[state.Owner]string {
 	namespace := all[0].Namespace
 	if !r.mayReport(namespace, infoMetric) {
 		return nil
@@ -115,12 +114,12 @@ func (r *reader) senderJobs(ctx context.Context, only *apiv1.Workload, all []*ap
 }
 
 // sendersIn returns the pods of a namespace that have sent each job to a collector, and the jobs that also have other senders.
-func (r *reader) sendersIn(ctx context.Context, namespace string, p period.Period) (pods map[labels.Label][]string, isForeign map[labels.Label]bool) {
+func (r *reader) sendersIn(ctx context.Context, namespace string, p Span) (pods map[labels.Label][]string, isForeign map[labels.Label]bool) {
 	reporters := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, infoMetric)...)}
 	inNamespace := model.Equal(senderNamespaceLabel, namespace)
 	by := []string{targets.JobLabel, exportedJobLabel}
-	own := aggregation("group", append(by, senderPodLabel), over("present_over_time", reporters.With(inNamespace, model.Present(senderPodLabel)), infoMetric, lengthOf(p)))
-	foreign := aggregation("group", by, over("present_over_time", reporters.With(model.Not(inNamespace)), infoMetric, lengthOf(p)))
+	own := aggregation("group", append(by, senderPodLabel), over("present_over_time", reporters.With(inNamespace, model.Present(senderPodLabel)), infoMetric, p.seconds()))
+	foreign := aggregation("group", by, over("present_over_time", reporters.With(model.Not(inNamespace)), infoMetric, p.seconds()))
 	pods = map[labels.Label][]string{}
 	isForeign = map[labels.Label]bool{}
 	r.withoutLacks(func() {

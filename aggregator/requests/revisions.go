@@ -35,24 +35,25 @@ type cohort struct {
 	workload *apiv1.Workload
 	revision *apiv1.Revision
 	// serving is the time that counts. It is empty if the revision's requests cannot be told from those of others.
-	serving period.Period
+	serving Span
 	// sampled is the end of serving, as far as it has series. counts are those of that time.
-	sampled period.Period
+	sampled Span
 	counts  *counts
 }
 
 // newCohort prefers the last time in which a revision ran alone. It then had all the load, and its pods' names do not matter.
 func newCohort(f feed, w *apiv1.Workload, of *apiv1.Revision, isNewest bool) *cohort {
 	c := &cohort{feed: f, workload: w, revision: of, counts: new(counts)}
-	alone := period.Of(lifeOf(of))
+	alone := period.Of(lifeOf(of).period())
 	for i := range w.Revisions {
 		if other := &w.Revisions[i]; other != of && other.Name != "" {
-			alone = alone.Subtract(period.Of(c.disturbedBy(other)))
+			alone = alone.Subtract(period.Of(c.disturbedBy(other).period()))
 		}
 	}
 	for _, p := range alone {
-		if lengthOf(p) >= minLength && (!isNewest || p.To == of.Last) {
-			c.serving = p
+		s := spanOf(p)
+		if s.seconds() >= minLength && (!isNewest || s.To == of.Last) {
+			c.serving = s
 		}
 	}
 	if c.serving.Empty() && f.namesRevisions(w) {
@@ -62,15 +63,15 @@ func newCohort(f feed, w *apiv1.Workload, of *apiv1.Revision, isNewest bool) *co
 		}
 	}
 	if !isNewest { // Its warm-up can only make the next revision look better.
-		c.serving.From += min(warmUp, max(0, lengthOf(c.serving)-minBaseline))
-	} else if lengthOf(c.serving) >= warmUp+minLength {
+		c.serving.From += min(warmUp, max(0, c.serving.seconds()-minBaseline))
+	} else if c.serving.seconds() >= warmUp+minLength {
 		c.serving.From += warmUp
 	}
 	return c
 }
 
 // disturbedBy returns the time in which the cohort does not count as alone because of another revision.
-func (c *cohort) disturbedBy(other *apiv1.Revision) period.Period {
+func (c *cohort) disturbedBy(other *apiv1.Revision) Span {
 	life := lifeOf(other)
 	isRemnant := other.Pods > 0 && 4*other.Pods <= c.revision.Pods
 	isOlder := other.First < c.revision.First
@@ -95,7 +96,7 @@ func lastStart(w *apiv1.Workload, of *apiv1.Revision) int64 {
 	return start
 }
 
-func lifeOf(r *apiv1.Revision) period.Period { return period.Period{From: r.First, To: r.Last} }
+func lifeOf(r *apiv1.Revision) Span { return Span{From: r.First, To: r.Last} }
 
 func (c *cohort) has(owner string) bool {
 	return !c.feed.namesRevisions(c.workload) || strings.HasPrefix(owner, c.workload.Name+"-"+c.revision.Name+"-")
@@ -103,17 +104,17 @@ func (c *cohort) has(owner string) bool {
 
 // readCohort sets the traffic of a revision, if it has any series.
 func (r *reader) readCohort(ctx context.Context, c *cohort) {
-	p := lastOf(c.serving, sampleLength)
+	p := c.serving.last(sampleLength)
 	if p.Empty() {
 		return
 	}
 	// A short period counts if its series are older, as after a rollback.
-	searched := period.Period{From: min(p.From, p.To-minLength-presenceStep), To: p.To}
+	searched := Span{From: min(p.From, p.To-minLength-presenceStep), To: p.To}
 	present := r.presenceIn(ctx, c.feed, c.workload, searched).trim(searched, c.has)
 	if present.Empty() {
 		return
 	}
-	c.sampled = lastOf(present, lengthOf(p))
+	c.sampled = present.last(p.seconds())
 	t := r.tallies(ctx, c.feed, c.workload, c.sampled, 1)[0]
 	own := t.of(c.has)
 	if len(own) == 0 {
@@ -131,10 +132,10 @@ func (r *reader) cpuPerRequest(ctx context.Context, c *cohort, t tally) float64 
 	var seconds float64
 	measured := map[string]bool{}
 	s := podsOf(c.workload).With(model.Present(model.ContainerLabel))
-	text := aggregation("sum", []string{model.PodLabel}, over("increase", s, "container_cpu_usage_seconds_total", lengthOf(c.sampled)))
+	text := aggregation("sum", []string{model.PodLabel}, over("increase", s, "container_cpu_usage_seconds_total", c.sampled.seconds()))
 	// The kubelet's newest measurement is too old for increase to extrapolate it.
 	lag := min(kubeletLag, c.sampled.From-c.revision.First)
-	for _, series := range r.query(ctx, text, period.Period{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {
+	for _, series := range r.query(ctx, text, Span{From: c.sampled.From - lag, To: c.sampled.To - lag}, 1) {
 		pod := series.Metric.Get(model.PodLabel)
 		if c.has(pod) && t.isCounted(reporter{pod, pod}) {
 			measured[pod] = true

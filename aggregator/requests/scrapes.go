@@ -7,7 +7,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -27,13 +26,13 @@ type scrapes struct {
 }
 
 // scrapesIn describes the targets of a workload, or of the namespace if w is nil. One query serves all feeds.
-func (r *reader) scrapesIn(ctx context.Context, namespace string, w *apiv1.Workload, p period.Period) scrapes {
+func (r *reader) scrapesIn(ctx context.Context, namespace string, w *apiv1.Workload, p Span) scrapes {
 	const lastingSuffix = "lasting"
 	s := ownFeed(convention{}, namespace).selector(w, nil)
 	by := []string{model.PodLabel, targets.JobLabel}
-	counted := aggregation("max", append(by, serviceLabel), over("count_over_time", s, targets.Up, lengthOf(p)))
+	counted := aggregation("max", append(by, serviceLabel), over("count_over_time", s, targets.Up, p.seconds()))
 	atEnd := aggregation("group", by, s.Selector(targets.Up))
-	atStart := aggregation("group", by, fmt.Sprintf("%s offset %ds", s.Selector(targets.Up), lengthOf(p)))
+	atStart := aggregation("group", by, fmt.Sprintf("%s offset %ds", s.Selector(targets.Up), p.seconds()))
 	text := counted + " or " + withSuffix(atEnd+" and "+atStart, lastingSuffix)
 
 	found := scrapes{slow: map[podJob]bool{}}
@@ -54,7 +53,7 @@ func (r *reader) scrapesIn(ctx context.Context, namespace string, w *apiv1.Workl
 		}
 	})
 	for _, target := range lasting {
-		found.slow[target] = counts[target] <= float64(2*lengthOf(p)/minWindow)
+		found.slow[target] = counts[target] <= float64(2*p.seconds()/minWindow)
 	}
 	return found
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -228,7 +227,7 @@ func (r *reader) addSenders(ctx context.Context, found suspects, jobs map[labels
 			s = s.With(model.AnyOf(label, names...))
 		}
 		text := aggregation("group", by, s.Selector(infoMetric))
-		for _, series := range r.query(ctx, text, period.Period{From: end - currentLength, To: end}, 1) {
+		for _, series := range r.query(ctx, text, Span{From: end - currentLength, To: end}, 1) {
 			share, ok := jobs[senderJob(series.Metric)]
 			if !ok {
 				continue

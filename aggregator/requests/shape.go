@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -16,10 +15,10 @@ import (
 type shape map[string]map[string]bool
 
 // shapeOf returns the jobs, statuses and endpoints of a metric.
-func (r *reader) shapeOf(ctx context.Context, f feed, s model.Matchers, metric string, p period.Period) shape {
+func (r *reader) shapeOf(ctx context.Context, f feed, s model.Matchers, metric string, p Span) shape {
 	by := slices.Concat([]string{targets.JobLabel, model.NamespaceLabel}, f.statusLabels(), f.endpoints)
 	found := shape{}
-	for _, series := range r.query(ctx, aggregation("group", by, over("present_over_time", s, metric, lengthOf(p))), p, 1) {
+	for _, series := range r.query(ctx, aggregation("group", by, over("present_over_time", s, metric, p.seconds())), p, 1) {
 		series.Metric.Range(func(l labels.Label) {
 			if found[l.Name] == nil {
 				found[l.Name] = map[string]bool{}

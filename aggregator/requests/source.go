@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // currentLength is the time that the figures of a whole workload cover, in seconds.
@@ -40,13 +39,13 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	defer cancel()
 	r := &reader{Inputs: s.Inputs}
 	end := min(q.To, time.Now().Unix())
-	p := period.Period{From: min(q.From, end-currentLength), To: end}
+	p := Span{From: min(q.From, end-currentLength), To: end}
 	var outages []outage
 	if isSingle {
 		outages = []outage{s.describe(ctx, r, &result.Workloads[0], p)}
 		r.noteUnserved(&result.Workloads[0])
 	} else {
-		outages = r.summarize(ctx, result.Workloads, lastOf(p, currentLength))
+		outages = r.summarize(ctx, result.Workloads, p.last(currentLength))
 	}
 	var clauses []string
 	for _, one := range outages {
@@ -63,7 +62,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 }
 
 // summarize sets the traffic of each workload, and returns their outages in the same order.
-func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p period.Period) []outage {
+func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p Span) []outage {
 	var all []*apiv1.Workload
 	for i := range workloads {
 		all = append(all, &workloads[i])
@@ -80,8 +79,8 @@ func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p pe
 }
 
 // describe sets the traffic of a workload and of its revisions, its charts and its verdict. It returns the workload's outage.
-func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p period.Period) outage {
-	current := lastOf(p, currentLength)
+func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p Span) outage {
+	current := p.last(currentLength)
 	detected, outages := r.detectCurrent(ctx, []*apiv1.Workload{w}, current)
 	readings := detected[w]
 	down := outages[w]
@@ -118,13 +117,13 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p p
 
 // mostFailingIn returns the reading for the chart of errors. That is the chosen reading, unless the callers have had
 // more errors earlier in the period.
-func (r *reader) mostFailingIn(ctx context.Context, chosen reading, all []reading, w *apiv1.Workload, p period.Period) reading {
+func (r *reader) mostFailingIn(ctx context.Context, chosen reading, all []reading, w *apiv1.Workload, p Span) reading {
 	callers := slices.DeleteFunc(slices.Clone(all), func(one reading) bool { return !one.feed.isOfCallers() })
-	if len(callers) == 0 || chosen.feed.isOfCallers() || lengthOf(chosen.during) >= lengthOf(p) {
+	if len(callers) == 0 || chosen.feed.isOfCallers() || chosen.during.seconds() >= p.seconds() {
 		return chosen
 	}
 	throughout := func(of reading) reading {
-		requests := of.perSecond() * float64(lengthOf(p))
+		requests := of.perSecond() * float64(p.seconds())
 		return reading{of.feed, p, &counts{requests: requests, failed: r.failuresOf(ctx, of.feed, w, p, nil).total}}
 	}
 	most := throughout(chosen)
@@ -141,10 +140,10 @@ func (r *reader) mostFailingIn(ctx context.Context, chosen reading, all []readin
 
 // addVerdict sets the traffic of the revisions, and the verdict. It also reads the hour before the period, so that these do not
 // depend on its start.
-func (s *Source) addVerdict(ctx context.Context, r *reader, chosen choice, w *apiv1.Workload, p period.Period) {
+func (s *Source) addVerdict(ctx context.Context, r *reader, chosen choice, w *apiv1.Workload, p Span) {
 	extended := *w
 	extended.Revisions = slices.Clone(w.Revisions)
-	earlier, _ := r.revisionsIn(ctx, s.Revisions, w, period.Period{From: p.From - warmUp - sampleLength, To: p.From})
+	earlier, _ := r.revisionsIn(ctx, s.Revisions, w, Span{From: p.From - warmUp - sampleLength, To: p.From})
 	for _, e := range earlier {
 		i := slices.IndexFunc(w.Revisions, func(r apiv1.Revision) bool { return r.Name == e.Name })
 		if i < 0 {

@@ -9,15 +9,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	promselector "github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A Store has the series that a caller may see. [Evaluated] implements it.
 type Store interface {
 	// Range evaluates an expression at the ends of some equal parts of a period.
-	Range(ctx context.Context, text string, p period.Period, parts int) (_ engine.Matrix, lacks []string, _ error)
+	Range(ctx context.Context, text string, p Span, parts int) (_ engine.Matrix, lacks []string, _ error)
 	// Metrics returns the sorted names of the series that match in a period.
-	Metrics(ctx context.Context, ms model.Matchers, p period.Period) (names, lacks []string, _ error)
+	Metrics(ctx context.Context, ms model.Matchers, p Span) (names, lacks []string, _ error)
 	// MayHave reports, without a request, whether a target of a namespace or a trusted one has a metric. If namespace is
 	// empty, any target counts.
 	MayHave(namespace, metric string) bool
@@ -27,8 +26,8 @@ type Store interface {
 type Evaluated struct{ Evaluator *promql.Evaluator }
 
 // Range implements [Store].
-func (e Evaluated) Range(ctx context.Context, text string, p period.Period, parts int) (engine.Matrix, []string, error) {
-	step := time.Duration(lengthOf(p)/int64(parts)) * time.Second
+func (e Evaluated) Range(ctx context.Context, text string, p Span, parts int) (engine.Matrix, []string, error) {
+	step := time.Duration(p.seconds()/int64(parts)) * time.Second
 	end := time.Unix(p.To, 0)
 	result, err := e.Evaluator.Range(ctx, text, end.Add(-time.Duration(parts-1)*step), end, step, optionsOf(ctx))
 	if err != nil {
@@ -40,7 +39,7 @@ func (e Evaluated) Range(ctx context.Context, text string, p period.Period, part
 }
 
 // Metrics implements [Store].
-func (e Evaluated) Metrics(ctx context.Context, ms model.Matchers, p period.Period) (names, lacks []string, _ error) {
+func (e Evaluated) Metrics(ctx context.Context, ms model.Matchers, p Span) (names, lacks []string, _ error) {
 	err := e.Evaluator.Do(ctx, optionsOf(ctx), func(ctx context.Context, s *promql.Session) error {
 		found, warnings, err := s.LabelValues(ctx, model.NameLabel, []promselector.Selector{{Matchers: ms}}, promql.Period{Start: 1000 * p.From, End: 1000 * p.To})
 		names = found

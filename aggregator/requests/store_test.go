@@ -22,7 +22,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -112,7 +111,7 @@ func (m *memory) matching(ms model.Matchers) []engine.Series {
 	return slices.DeleteFunc(slices.Clone(m.series), func(s engine.Series) bool { return !ms.MatchSeries(s.Metric) })
 }
 
-func (m *memory) Range(ctx context.Context, text string, p period.Period, parts int) (engine.Matrix, []string, error) {
+func (m *memory) Range(ctx context.Context, text string, p Span, parts int) (engine.Matrix, []string, error) {
 	m.queries.Add(1)
 	if m.failsOn != "" && strings.Contains(text, m.failsOn) {
 		return nil, nil, errors.New("too many samples")
@@ -123,7 +122,7 @@ func (m *memory) Range(ctx context.Context, text string, p period.Period, parts 
 	querier := &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
 		return &seriesSet{all: m.matching(ms)}
 	}}
-	step := time.Duration(lengthOf(p)/int64(parts)) * time.Second
+	step := time.Duration(p.seconds()/int64(parts)) * time.Second
 	end := time.Unix(p.To, 0)
 	e := engine.NewEngine(engine.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
 	q, err := e.NewRangeQuery(ctx, &storage.MockQueryable{MockQuerier: querier}, nil, text, end.Add(-time.Duration(parts-1)*step), end, step)
@@ -137,7 +136,7 @@ func (m *memory) Range(ctx context.Context, text string, p period.Period, parts 
 	return matrix, m.lacks, m.err
 }
 
-func (m *memory) Metrics(_ context.Context, ms model.Matchers, _ period.Period) (names, lacks []string, _ error) {
+func (m *memory) Metrics(_ context.Context, ms model.Matchers, _ Span) (names, lacks []string, _ error) {
 	for _, s := range m.matching(ms) {
 		names = append(names, s.Metric.Get(model.NameLabel))
 	}
@@ -199,7 +198,7 @@ func (m *memory) result(to int64, all ...apiv1.Workload) *apiv1.WorkloadResult {
 func (m *memory) lines(w apiv1.Workload, figure, by string, at int64) string {
 	var lines []string
 	for _, c := range w.TrafficCharts {
-		matrix, _, _ := m.Range(m.t.Context(), c.Query, period.Period{From: epoch, To: epoch + at}, 1) // Each query must be valid.
+		matrix, _, _ := m.Range(m.t.Context(), c.Query, Span{From: epoch, To: epoch + at}, 1) // Each query must be valid.
 		for _, s := range matrix {
 			if c.Figure == figure && c.By == by {
 				values := slices.Sorted(maps.Values(s.Metric.Map()))

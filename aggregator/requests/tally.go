@@ -13,7 +13,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -129,8 +128,8 @@ func (t tally) ageOf(isSelected func(owner string) bool, scraped scrapes) age {
 }
 
 // tallies returns those of a workload, or of all if w is nil, in equal parts of a period.
-func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p period.Period, parts int) []tally {
-	step := lengthOf(p) / int64(parts)
+func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p Span, parts int) []tally {
+	step := p.seconds() / int64(parts)
 	all := make([]tally, parts)
 	for i := range all {
 		all[i] = tally{}

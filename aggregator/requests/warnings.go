@@ -2,6 +2,7 @@ package requests
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -9,6 +10,18 @@ import (
 
 // maxNamedOutages limits the workloads whose outages one response describes.
 const maxNamedOutages = 3
+
+// A lackList describes the data that some queries have lacked. It has each text once.
+type lackList []string
+
+func (l *lackList) add(texts ...string) {
+	for _, text := range texts {
+		text = strings.TrimPrefix(text, "PromQL warning: ")
+		if !slices.Contains(*l, text) {
+			*l = append(*l, text)
+		}
+	}
+}
 
 // warningsOf returns the warnings of a response: the first outages, and one lack for each reason.
 func warningsOf(outages, lacks []string) []string {

@@ -26,7 +26,7 @@ type Rankings struct {
 	KubeletFailure peer.KubeletFailure
 }
 
-// Rank implements [apiv1.Rankings].
+// Rank implements [apiv1.TopSource].
 func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top.Ranking, *coverage.Coverage)) error {
 	switch {
 	case q.Of == top.Workloads:

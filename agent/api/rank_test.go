@@ -48,7 +48,7 @@ func TestLocalRankings(t *testing.T) {
 			d, w := newDay(t, 2), httptest.NewRecorder()
 			d.fail = func(context.Context, int, int) error { return c.disk }
 			rankings := Rankings{Node: "node-1", Ring: onlyPods{d}, Policy: query.Policy{Anonymous: true, Namespaces: []string{c.served}}}
-			apiv1.New(apiv1.Config{Resolution: 15 * time.Second, Rankings: rankings}, nil).
+			apiv1.New(apiv1.Config{Resolution: 15 * time.Second, Top: rankings}, nil).
 				ServeHTTP(w, httptest.NewRequest(http.MethodGet, fmt.Sprintf("/api/v1/top/%s&start=%d&end=%d", c.path, dayBegin, dayBegin+24*3600-1), nil))
 			if w.Code != c.status || !strings.Contains(w.Body.String(), c.want) {
 				t.Errorf("%s: status %d, want %d and %s: %s", c.path, w.Code, c.status, c.want, w.Body)

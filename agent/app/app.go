@@ -299,7 +299,7 @@ func (a *Agent) localHandler(debug http.Handler) http.Handler {
 	v1 := apiv1.New(apiv1.Config{
 		Resolution: a.cfg.Resolution, Timeout: localTimeout,
 		Retention: func() (time.Duration, int64) { return a.cfg.Duration, a.holder.Oldest() },
-		Rankings:  api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Resolution: a.cfg.Resolution, KubeletFailure: a.sampler.KubeletFailure},
+		Top:       api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Resolution: a.cfg.Resolution, KubeletFailure: a.sampler.KubeletFailure},
 	}, policy.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.KubeletFailure)))
 	web.New(web.Config{Resolution: a.cfg.Resolution, Node: a.cfg.Node, Debug: true}).AddTo(mux, v1)
 	mux.Handle("/", v1)

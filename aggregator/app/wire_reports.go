@@ -11,7 +11,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/report/growth"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/health"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/namespace"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/pod"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/problem"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/problem/onset"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/top"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/volume"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/workload"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/workload/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/requests"
@@ -37,36 +42,41 @@ func (w *wiring) reports(source *fleet.Scoped) http.Handler {
 	cfg := &w.cfg
 	workloads := w.workloads(source)
 	inputs := w.requestInputs(source)
-	growing := &growth.Source{Policy: source.Policy(), Evaluator: w.evaluator.WithFleet(source), Logs: source, Search: w.alerting.leaks}
+	evaluator := w.evaluator.WithFleet(source)
+	growing := &growth.Source{Policy: source.Policy(), Evaluator: evaluator, Search: w.alerting.leaks}
 	problems := &problem.Source{
 		Fleet: source, Search: w.searches, Leaks: growing, Alerts: w.alerts(source), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts, Onsets: growing,
+		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts,
+		Onsets: &onset.Source{Policy: source.Policy(), Evaluator: evaluator, Logs: source},
 	}
-	overview := &health.Source{Facts: problems, Fleet: source}
+	workloadHealth := &health.Source{Facts: problems, Fleet: source}
 	if w.scraping != nil {
 		problems.Requests = w.requests
-		overview.Traffic = requests.NewCurrent(w.requests, inputs)
+		workloadHealth.Traffic = requests.NewCurrent(w.requests, inputs)
 	}
 	return apiv1.New(apiv1.Config{
 		Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: w.kube.Allocatable,
 		Retention: w.inventory.Retention, HistoryStart: w.fleet.HistoryStart,
 
-		Capacities: &capacity.Source{Fleet: source, Memory: w.fanout.Memory()},
-		Events:     event.Source{Fleet: source},
-		Health:     overview,
-		Problems:   problems,
-		Rankings:   workloads,
-		States:     workloads,
-		Sums:       &namespace.Source{Fleet: source, Memory: w.fanout.Memory()},
-		Trends:     growing,
-		Workloads:  &requests.Source{Workloads: workloads, Revisions: workloads, Inputs: inputs},
+		Capacity:  &capacity.Source{Fleet: source, Memory: w.fanout.Memory()},
+		Event:     event.Source{Fleet: source},
+		Growth:    growing,
+		Health:    workloadHealth,
+		Namespace: &namespace.Source{Fleet: source, Memory: w.fanout.Memory()},
+		Pod:       &pod.Source{Reader: w.podLogs(source)},
+		Problem:   problems,
+		Top:       &top.Source{Reader: w.podLogs(source), Objects: source},
+		Volume:    &volume.Source{Policy: source.Policy(), Evaluator: evaluator},
+		Workload:  &requests.Source{Workloads: workloads, Revisions: workloads, Inputs: inputs},
 	}, source)
 }
 
 func (w *wiring) workloads(source *fleet.Scoped) *workload.Source {
-	return &workload.Source{
-		Policy: source.Policy(), Fleet: source, Memory: w.fanout.Memory(), Throttling: throttling.Reader{Fleet: source}, Nodes: w.kube.Objects, Objects: source,
-	}
+	return &workload.Source{Reader: w.podLogs(source), Throttling: throttling.Reader{Fleet: source}, Nodes: w.kube.Objects, Objects: source}
+}
+
+func (w *wiring) podLogs(source *fleet.Scoped) podlog.Reader {
+	return podlog.Reader{Policy: source.Policy(), Fleet: source, Memory: w.fanout.Memory()}
 }
 
 func (w *wiring) requestInputs(source *fleet.Scoped) requests.Inputs {

@@ -33,7 +33,7 @@ const (
 // A Config holds the collaborators of the periodic checks. They must have the rights to all namespaces.
 type Config struct {
 	Inputs
-	Events    apiv1.Events
+	Events    apiv1.EventSource
 	Revisions Revisions
 	// Batch is as in [promql.Evaluator].
 	Batch func(context.Context, []promql.Query) []promql.BatchResult

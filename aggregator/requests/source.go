@@ -12,10 +12,10 @@ import (
 // currentLength is the time that the figures of a whole workload cover, in seconds.
 const currentLength = 5 * 60
 
-// A Source implements [apiv1.Workloads]. It is safe for concurrent use.
+// A Source implements [apiv1.WorkloadSource]. It is safe for concurrent use.
 type Source struct {
 	// Workloads reports everything but the traffic, and authorizes the request.
-	Workloads apiv1.Workloads
+	Workloads apiv1.WorkloadSource
 	Revisions Revisions
 	Inputs
 }

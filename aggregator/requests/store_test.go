@@ -166,7 +166,7 @@ func (s *seriesSet) At() storage.Series              { return engine.NewStorageS
 func (*seriesSet) Err() error                        { return nil }
 func (*seriesSet) Warnings() annotations.Annotations { return nil }
 
-// listed implements [apiv1.Workloads].
+// listed implements [apiv1.WorkloadSource].
 type listed []apiv1.Workload
 
 func (l listed) Select(context.Context, apiv1.WorkloadRequest) (*apiv1.WorkloadResult, error) {

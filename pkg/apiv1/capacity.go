@@ -23,8 +23,8 @@ const (
 	maxLabelName = 253 + 1 + 63
 )
 
-// Capacities compares the requests and the usage of pods with the resources of nodes.
-type Capacities interface {
+// A CapacitySource compares the requests and the usage of pods with the resources of nodes.
+type CapacitySource interface {
 	// Capacity returns the same errors as a [query.Source].
 	Capacity(ctx context.Context, q CapacityRequest) (*Capacity, coverage.Coverage, error)
 }
@@ -50,14 +50,14 @@ func (h *handler) capacity(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	result, covered, err := h.cfg.Capacities.Capacity(c.Request.Context(), q)
+	result, covered, err := h.cfg.Capacity.Capacity(c.Request.Context(), q)
 	if p.accept(c, &covered, err) {
 		writeJSON(h, c, result, &covered)
 	}
 }
 
 func (h *handler) parseCapacity(c *gin.Context) (q CapacityRequest, p params, err error) {
-	if h.cfg.Capacities == nil {
+	if h.cfg.Capacity == nil {
 		return q, p, query.Errorf(query.NotFound, "agents do not serve the capacity; query an aggregator")
 	}
 	v, err := parseQuery(c)

@@ -2,19 +2,10 @@
 // and errors. An agent serves it for its own node, and an aggregator for the
 // fleet. They pass different implementations of [query.Source] to [New].
 //
-//	GET /api/v1/node
-//	GET /api/v1/node/{node}
-//	GET /api/v1/namespace
-//	GET /api/v1/namespace/{namespace}
-//	GET /api/v1/pod
-//	GET /api/v1/pod/{namespace}
-//	GET /api/v1/pod/{namespace}/{pod}
-//	GET /api/v1/pod/{namespace}/{pod}/{container}
-//	GET /api/v1/workload
-//	GET /api/v1/workload/{namespace}
-//	GET /api/v1/workload/{namespace}/{kind}/{name}
-//	GET /api/v1/event
-//	GET /api/v1/event/{namespace}
+// [Routes] lists the paths. The handler and the response of a route are in the
+// file with its name, except that handler.go and render.go serve the series of
+// nodes and pods. Package aggregator/report has a table of the code that
+// computes each response.
 //
 // The JSON of node, namespace and pod responses is streamed series by series.
 package apiv1

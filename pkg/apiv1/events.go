@@ -19,8 +19,8 @@ import (
 // eventWindow is the default window for events.
 const eventWindow = time.Hour
 
-// Events lists what happened. It returns the same errors as a [query.Source].
-type Events interface {
+// An EventSource lists what happened. It returns the same errors as a [query.Source].
+type EventSource interface {
 	Select(ctx context.Context, q EventRequest) (events.List, coverage.Coverage, error)
 }
 
@@ -39,7 +39,7 @@ var eventParameters = []string{"window", "start", "end", "workload", "pod", "nam
 
 // events serves the events of the cluster or of a namespace.
 func (h *handler) events(c *gin.Context) {
-	if h.cfg.Events == nil {
+	if h.cfg.Event == nil {
 		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve events; query an aggregator"), nil)
 		return
 	}
@@ -53,7 +53,7 @@ func (h *handler) events(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	list, covered, err := h.cfg.Events.Select(c.Request.Context(), q)
+	list, covered, err := h.cfg.Event.Select(c.Request.Context(), q)
 	if !p.accept(c, &covered, err) {
 		return
 	}

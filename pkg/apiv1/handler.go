@@ -22,30 +22,28 @@ type Config struct {
 	// Allocatable, if not nil, returns the resources that a node offers to
 	// pods. They may change within a slot without changing the ETag.
 	Allocatable func(node string) model.Resources
-	// States, if not nil, selects pods by label and by workload, and adds its
-	// state to a single pod. The state does not affect the ETag either.
-	States States
-	// Workloads, if not nil, serves the workload routes. Agents leave it nil.
-	Workloads Workloads
-	// Events, if not nil, serves the event routes. Agents leave it nil.
-	Events Events
-	// Problems, if not nil, serves the problem routes. Agents leave it nil.
-	Problems Problems
-	// Health, if not nil, serves the health routes. Agents leave it nil.
-	Health Health
-	// Trends, if not nil, serves the growth and volume routes. Agents leave it nil.
-	Trends Trends
-	// Capacities, if not nil, serves the capacity route. Agents leave it nil.
-	Capacities Capacities
-	// Rankings, if not nil, serves the top route.
-	Rankings Rankings
-	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
-	// adds up the pods of the source, which suits a single node.
-	Sums Sums
 	// Retention returns the first two fields of a [Retention]. If it is nil, the retention is a day.
 	Retention func() (length time.Duration, oldest int64)
 	// HistoryStart returns the time before which there is no data. If it is nil, that time is the oldest sample of Retention.
 	HistoryStart func() time.Time
+
+	// The remaining fields have the names of their routes, and may be nil. An agent sets only Top. An aggregator sets each
+	// to the Source of the package with that name in aggregator/report.
+
+	Capacity CapacitySource
+	Event    EventSource
+	Growth   GrowthSource
+	Health   HealthSource
+	// Namespace serves the history of namespaces. Without it, the handler
+	// adds up the pods of the source, which suits a single node.
+	Namespace NamespaceSource
+	// Pod selects pods by label and by workload, and adds its state to a
+	// single pod. The state does not affect the ETag.
+	Pod      PodSource
+	Problem  ProblemSource
+	Top      TopSource
+	Volume   VolumeSource
+	Workload WorkloadSource
 }
 
 // New returns the handler of /api/v1. It responds to other paths with 404 and

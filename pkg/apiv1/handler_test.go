@@ -237,7 +237,7 @@ func TestStarts(t *testing.T) {
 }
 
 func TestContainers(t *testing.T) {
-	h := New(Config{Resolution: 15 * time.Second, States: &someStates{pod: &PodState{
+	h := New(Config{Resolution: 15 * time.Second, Pod: &someStates{pod: &PodState{
 		Containers: []Container{{Name: "cart", Limits: Amounts{CPU: 500}, Restarts: 2, LastTermination: "OOMKilled", LastTerminationTime: 1795220000}},
 	}}}, complete(fleet(t)))
 	for path, want := range map[string]string{

@@ -14,8 +14,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Health lists the current state of workloads. It returns the same errors as a [query.Source].
-type Health interface {
+// A HealthSource lists the current state of workloads. It returns the same errors as a [query.Source].
+type HealthSource interface {
 	Select(ctx context.Context, q HealthRequest) (*HealthList, coverage.Coverage, error)
 }
 

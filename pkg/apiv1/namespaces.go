@@ -17,8 +17,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 )
 
-// Sums adds up the history of namespaces without holding that of their pods.
-type Sums interface {
+// A NamespaceSource adds up the history of namespaces without holding that of their pods.
+type NamespaceSource interface {
 	// Sum calls respond once, unless it returns an error. The result is valid
 	// only during that call. Errors are those of a [query.Source].
 	Sum(ctx context.Context, q query.Request, respond func(*SumResult)) error
@@ -40,7 +40,7 @@ func (h *handler) namespaces(c *gin.Context) {
 	p.choice = choice{text: p.choice.text} // sort and limit do not apply to namespaces
 	q.Metrics = model.MetricsOf(p.metrics...)
 	p.metrics = q.Metrics.List()
-	if h.cfg.Sums != nil && !p.latest && h.sumOnNodes(c, a) {
+	if h.cfg.Namespace != nil && !p.latest && h.sumOnNodes(c, a) {
 		return
 	}
 	// Pods of one name on two nodes both use resources. But among the newest
@@ -61,12 +61,12 @@ func (h *handler) namespaces(c *gin.Context) {
 	h.respond(c, a, func(r *renderer, a *response) { r.namespaces(a, sum.Read(a.reader, p.metrics, newest)) })
 }
 
-// sumOnNodes serves a request from Config.Sums. It returns false, without a
+// sumOnNodes serves a request from Config.Namespace. It returns false, without a
 // response, if the requested namespace has no samples in the range. Only a
 // select distinguishes such a namespace from an unknown one.
 func (h *handler) sumOnNodes(c *gin.Context, a *response) (served bool) {
 	served = true
-	err := h.cfg.Sums.Sum(c.Request.Context(), a.request, func(found *SumResult) {
+	err := h.cfg.Namespace.Sum(c.Request.Context(), a.request, func(found *SumResult) {
 		if err := a.params.checkCoverage(&found.Coverage); err != nil {
 			writeError(c.Writer, err, &found.Coverage)
 			return

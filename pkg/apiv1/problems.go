@@ -12,8 +12,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
-// Problems lists what is wrong now. It returns the same errors as a [query.Source].
-type Problems interface {
+// A ProblemSource lists what is wrong now. It returns the same errors as a [query.Source].
+type ProblemSource interface {
 	Select(ctx context.Context, q ProblemRequest) (problems.List, coverage.Coverage, error)
 }
 
@@ -30,7 +30,7 @@ var problemParameters = []string{"node", "pod", "workload", "limit", "partial", 
 
 // problems serves the problems of the cluster or of a namespace.
 func (h *handler) problems(c *gin.Context) {
-	if h.cfg.Problems == nil {
+	if h.cfg.Problem == nil {
 		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve problems; query an aggregator"), nil)
 		return
 	}
@@ -39,7 +39,7 @@ func (h *handler) problems(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	list, covered, err := h.cfg.Problems.Select(c.Request.Context(), q)
+	list, covered, err := h.cfg.Problem.Select(c.Request.Context(), q)
 	if p.accept(c, &covered, err) {
 		writeJSON(h, c, list, &covered)
 	}

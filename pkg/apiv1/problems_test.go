@@ -38,7 +38,7 @@ func TestProblems(t *testing.T) {
 	}
 	for _, tt := range tests {
 		source, w := new(someProblems), httptest.NewRecorder()
-		New(Config{Timeout: time.Second, Problems: source}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/"+tt.path, nil))
+		New(Config{Timeout: time.Second, Problem: source}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/"+tt.path, nil))
 		if w.Code != tt.status || !strings.Contains(w.Body.String(), tt.body) || source.got != tt.want {
 			t.Errorf("%s: got %d, %s for %+v", tt.path, w.Code, w.Body, source.got)
 		}

@@ -73,11 +73,12 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":level", "pods", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
-		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems), Health: new(someHealth),
-		Trends:      someTrends{},
-		Capacities:  someCapacities{},
+		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workload: new(someWorkloads), Event: someEvents{}, Top: someRankings{}, Problem: new(someProblems), Health: new(someHealth),
+		Growth:      someTrends{},
+		Volume:      someTrends{},
+		Capacity:    someCapacities{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
-		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
+		Pod:         &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
 	return w
 }

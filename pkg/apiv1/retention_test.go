@@ -13,7 +13,7 @@ func TestRetention(t *testing.T) {
 	for retention, window := range map[int64]int64{3600: day, day: day, day + 3600: day, 7 * day: 7 * day, 30 * day: 14 * day} {
 		var workloads someWorkloads
 		h := New(Config{
-			Resolution: 15 * time.Second, Workloads: &workloads,
+			Resolution: 15 * time.Second, Workload: &workloads,
 			Retention: func() (time.Duration, int64) { return time.Duration(retention) * time.Second, 1000 },
 		}, &fake{})
 		get := func(path string) string {

@@ -168,7 +168,7 @@ func TestSumsPrecedeSteps(t *testing.T) {
 	pushed.pushdown = true
 	for name, h := range map[string]http.Handler{
 		"pulled":      New(Config{Resolution: 15 * time.Second}, pulled),
-		"pushed down": New(Config{Resolution: 15 * time.Second, Sums: pushed}, pushed),
+		"pushed down": New(Config{Resolution: 15 * time.Second, Namespace: pushed}, pushed),
 	} {
 		for _, step := range []int64{0, 15, 60, 420, 3600} {
 			for _, agg := range []string{"mean", "max", "min", "last"} {
@@ -210,7 +210,7 @@ func TestSumsPrecedeSteps(t *testing.T) {
 
 func TestSumStatuses(t *testing.T) {
 	c := newChurn(t)
-	h := New(Config{Resolution: 15 * time.Second, Sums: c}, c)
+	h := New(Config{Resolution: 15 * time.Second, Namespace: c}, c)
 	for path, want := range map[string]int{
 		"namespace/ci":                        http.StatusOK, // it has only older samples
 		"namespace/unknown":                   http.StatusNotFound,

@@ -22,8 +22,8 @@ import (
 // topWindow is the default window for rankings.
 const topWindow = time.Hour
 
-// Rankings ranks items by their usage over a period.
-type Rankings interface {
+// A TopSource ranks items by their usage over a period.
+type TopSource interface {
 	// Rank calls respond once, unless it returns an error. The ranking is valid only during that call.
 	// Errors are those of a [query.Source].
 	Rank(ctx context.Context, q TopRequest, respond func(*top.Ranking, *coverage.Coverage)) error
@@ -53,10 +53,10 @@ func (h *handler) top(c *gin.Context) {
 	q, p, err := parseTop(top.Level(c.Param("level")), values, h.cfg)
 	switch {
 	case err != nil:
-	case h.cfg.Rankings == nil:
+	case h.cfg.Top == nil:
 		err = query.Errorf(query.NotFound, "this server does not serve rankings")
 	default:
-		err = h.cfg.Rankings.Rank(c.Request.Context(), q, func(r *top.Ranking, covered *coverage.Coverage) {
+		err = h.cfg.Top.Rank(c.Request.Context(), q, func(r *top.Ranking, covered *coverage.Coverage) {
 			if p.accept(c, covered, nil) {
 				h.writeRanking(c, q.Of, r, covered)
 			}

@@ -11,9 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Workloads reports workloads with the requests and usage of their containers.
+// A WorkloadSource reports workloads with the requests and usage of their containers.
 // It returns the same errors as a [query.Source].
-type Workloads interface {
+type WorkloadSource interface {
 	Select(ctx context.Context, q WorkloadRequest) (*WorkloadResult, error)
 }
 

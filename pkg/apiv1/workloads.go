@@ -31,7 +31,7 @@ var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q"
 
 // workloads serves the requests and usage of containers, grouped by workload.
 func (h *handler) workloads(c *gin.Context) {
-	if h.cfg.Workloads == nil {
+	if h.cfg.Workload == nil {
 		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve workloads; query an aggregator"), nil)
 		return
 	}
@@ -50,7 +50,7 @@ func (h *handler) workloads(c *gin.Context) {
 		Namespace: c.Param("namespace"), Workload: state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")},
 		From: p.from, To: p.to, Timeout: p.timeout, LowerLimits: lowerLimits, NoTraffic: asCSV,
 	}
-	a, err := h.cfg.Workloads.Select(c.Request.Context(), q)
+	a, err := h.cfg.Workload.Select(c.Request.Context(), q)
 	if err != nil {
 		writeError(c.Writer, err, nil)
 		return

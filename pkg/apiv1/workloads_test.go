@@ -49,7 +49,7 @@ func getWorkloads(s *someWorkloads, path, accept string) *httptest.ResponseRecor
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	r.Header.Set("Accept", accept)
 	w := httptest.NewRecorder()
-	New(Config{Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: s}, &fake{}).ServeHTTP(w, r)
+	New(Config{Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workload: s}, &fake{}).ServeHTTP(w, r)
 	return w
 }
 
@@ -110,7 +110,7 @@ func (formulaOwner) Select(context.Context, WorkloadRequest) (*WorkloadResult, e
 
 func TestWorkloadNamesStayText(t *testing.T) {
 	w := httptest.NewRecorder()
-	New(Config{Resolution: 15 * time.Second, Workloads: formulaOwner{}}, &fake{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/workload?format=csv", nil))
+	New(Config{Resolution: 15 * time.Second, Workload: formulaOwner{}}, &fake{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/workload?format=csv", nil))
 	if want := "\nshop,'@A1,'=1+1,0,"; !strings.Contains(w.Body.String(), want) {
 		t.Errorf("got %q, want %q in it", w.Body, want)
 	}

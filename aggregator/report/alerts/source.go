@@ -1,5 +1,3 @@
-// Package alerts presents rules and alerts to a caller: in the formats of Prometheus' API, and as
-// problems. It also replays rules over the caller's history. Package prometheus has the routes.
 package alerts
 
 import (

@@ -1,8 +1,3 @@
-// Package capacity reports whether the pods fit the nodes, and how much each namespace has requested and used.
-//
-// Each node adds up its own pods (see package report/capacity), and this package merges and judges the results. The fit
-// depends only on the states at the end of the period. For the present, the aggregator has those in memory, so the fit is
-// known even while an agent is down.
 package capacity
 
 import (
@@ -31,14 +26,14 @@ type Fleet interface {
 	Policy() query.Policy
 }
 
-// A Source implements [apiv1.Capacities]. It is safe for concurrent use.
+// A Source implements [apiv1.CapacitySource]. It is safe for concurrent use.
 type Source struct {
 	Fleet Fleet
 	// Memory is the budget that queries share.
 	Memory *budget.Memory
 }
 
-// Capacity implements [apiv1.Capacities].
+// Capacity implements [apiv1.CapacitySource].
 func (s *Source) Capacity(ctx context.Context, q apiv1.CapacityRequest) (result *apiv1.Capacity, covered coverage.Coverage, _ error) {
 	deadline := time.Now().Add(q.Timeout)
 	nodesError, err := s.check(ctx, &q)

@@ -25,7 +25,7 @@ type Fleet interface {
 // A Source serves queries for events. It is safe for concurrent use.
 type Source struct{ Fleet Fleet }
 
-// Select implements [apiv1.Events].
+// Select implements [apiv1.EventSource].
 func (s Source) Select(ctx context.Context, q apiv1.EventRequest) (list events.List, covered coverage.Coverage, err error) {
 	scope := s.Fleet.Policy().Scope(ctx)
 	subject := query.Subject{Pods: q.Namespace != "" || q.Node == "", Namespace: q.Namespace, Node: q.Node}

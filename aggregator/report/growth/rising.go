@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
@@ -46,7 +47,7 @@ func (s *LeakSearch) Due(at time.Time) ([]promql.Query, func([]promql.BatchResul
 func (s *LeakSearch) accept(at time.Time, r promql.BatchResult) {
 	found := &rising{at: at}
 	if r.Err == nil {
-		found.rates = valuesOf(r.Result)
+		found.rates = trend.ValuesOf(r.Result)
 		found.lacking = problems.LackingNodes(&r.Result.Coverage)
 	}
 	s.last.Store(found)
@@ -65,7 +66,7 @@ func (s *LeakSearch) recent() *rising {
 
 // findRising returns containers whose memory has risen, including all of a namespace unless that is empty. The
 // result of the rules' round also has the pods of namespaces that the caller may not see.
-func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*rising, error) {
+func (s *Source) findRising(ctx context.Context, r *trend.Reader, namespace string) (*rising, error) {
 	if found := s.Search.recent(); found != nil {
 		return found, nil
 	}
@@ -73,9 +74,9 @@ func (s *Source) findRising(ctx context.Context, r *reader, namespace string) (*
 	if namespace != "" {
 		of = of.With(model.Equal(model.NamespaceLabel, namespace))
 	}
-	rates := r.values(ctx, risingQuery(of))
-	covered, err := r.finish()
-	found := &rising{at: r.at, rates: rates}
+	rates := r.Values(ctx, risingQuery(of))
+	covered, err := r.Finish()
+	found := &rising{at: r.At, rates: rates}
 	if !covered.Whole() {
 		found.lacking = []string{""}
 	}

@@ -12,13 +12,14 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // A slowEvaluator fails each instant query.
-type slowEvaluator struct{ Evaluator }
+type slowEvaluator struct{ trend.Evaluator }
 
 func (slowEvaluator) Instant(context.Context, string, time.Time, promql.Options) (*promql.Result, error) {
 	return nil, context.DeadlineExceeded

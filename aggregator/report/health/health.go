@@ -1,7 +1,3 @@
-// Package health serves /api/v1/health: the current state of each workload, the worst first.
-//
-// The states, the problems and the order come from memory and from the rules' round. Only the traffic of the listed workloads
-// may need queries.
 package health
 
 import (
@@ -37,7 +33,7 @@ type Traffic interface {
 	Add(ctx context.Context, rights string, all []apiv1.WorkloadHealth, cached bool) (lacks []string)
 }
 
-// A Source implements [apiv1.Health]. It is safe for concurrent use.
+// A Source implements [apiv1.HealthSource]. It is safe for concurrent use.
 type Source struct {
 	Facts Facts
 	Fleet Fleet
@@ -45,7 +41,7 @@ type Source struct {
 	Traffic Traffic
 }
 
-// Select implements [apiv1.Health].
+// Select implements [apiv1.HealthSource].
 func (s *Source) Select(ctx context.Context, q apiv1.HealthRequest) (*apiv1.HealthList, coverage.Coverage, error) {
 	deadline := time.Now().Add(q.Timeout)
 	rollouts, err := s.readRollouts(ctx, q.Namespace)

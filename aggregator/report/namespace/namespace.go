@@ -26,7 +26,7 @@ type Source struct {
 	Memory *budget.Memory
 }
 
-// Sum implements [apiv1.Sums].
+// Sum implements [apiv1.NamespaceSource].
 func (s *Source) Sum(ctx context.Context, q query.Request, respond func(*apiv1.SumResult)) error {
 	began, timeout := time.Now(), q.Timeout
 	account, err := s.Memory.Open(ctx, 0, timeout/2)

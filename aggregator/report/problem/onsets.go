@@ -24,7 +24,7 @@ const (
 // ofHistory lists the types whose start only the history shows.
 var ofHistory = []problems.Type{problems.CrashLoop, problems.VolumeFull, problems.Throttled}
 
-// Onsets finds when a problem began, in Unix seconds, or returns 0. *growth.Source implements it.
+// Onsets finds when a problem began, in Unix seconds, or returns 0. *onset.Source implements it.
 type Onsets interface {
 	Onset(ctx context.Context, p *problems.Problem, created int64, timeout time.Duration) (int64, error)
 }

@@ -1,7 +1,3 @@
-// Package problem serves /api/v1/problem. It gathers the facts that package problems checks.
-//
-// The current states and the newest samples are in memory, and past OOM kills in the fleet's cache. The searches for full
-// volumes, throttling and leaks join the rules' round. A request therefore queries agents only about single pods and volumes.
 package problem
 
 import (
@@ -65,7 +61,7 @@ type Source struct {
 	turns             turns
 }
 
-// Select implements [apiv1.Problems].
+// Select implements [apiv1.ProblemSource].
 func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
 	r := s.newRun(q)
 	var list problems.List

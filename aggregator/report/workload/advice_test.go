@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -21,13 +22,13 @@ func sized(cpu, memory, limit float64) func(*state.Object) {
 }
 
 // adviceFor returns the result for the StatefulSet a, with nodes whose sizes are in millicores and MiB.
-func adviceFor(t *testing.T, f *fakeFleet, lowerLimits bool, sizes ...[2]float64) *apiv1.WorkloadResult {
+func adviceFor(t *testing.T, f *podlogtest.Fleet, lowerLimits bool, sizes ...[2]float64) *apiv1.WorkloadResult {
 	t.Helper()
 	var nodes []*hardware.Node
 	for _, size := range sizes {
 		nodes = append(nodes, &hardware.Node{Allocatable: []hardware.Amount{{Resource: "cpu", Value: size[0] / 1000}, {Resource: "memory", Value: size[1] * mebibyte}}})
 	}
-	s, q := f.source(), twoHours
+	s, q := sourceOf(f), twoHours
 	s.Nodes = hardware.SourceFunc(func() iter.Seq[*hardware.Node] { return slices.Values(nodes) })
 	q.Workload, q.LowerLimits = state.Owner{Kind: state.KindStatefulSet, Name: "a"}, lowerLimits
 	result, err := s.Select(t.Context(), q)
@@ -59,8 +60,8 @@ func TestAdviceRespectsLimitsAndNodes(t *testing.T) {
 		"too large already":         {spec: sized(64000, 100, 0), nodes: [][2]float64{{4000, 8000}}, want: [3]uint64{1150, 1150, 0}, note: "requests 64000m"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fakeFleet)
-			f.start(t0, "a-0", "StatefulSet/a", tt.spec).uses(t, "app", t0, 61, 1000)
+			f := new(podlogtest.Fleet)
+			f.Start(t0, "a-0", "StatefulSet/a", tt.spec).Uses(t, "app", t0, 61, 1000)
 			w := adviceFor(t, f, tt.lowerLimits, tt.nodes...).Workloads[0]
 			r, notes := w.Containers[0].Recommended, strings.Join(w.Notes, " ")
 			if got := [3]uint64{r.Requests.CPU, r.Requests.Memory / mebibyte, r.Limits.Memory / mebibyte}; got != tt.want {
@@ -74,13 +75,13 @@ func TestAdviceRespectsLimitsAndNodes(t *testing.T) {
 }
 
 func TestPatchKeepsTheOrderOfContainers(t *testing.T) {
-	f := new(fakeFleet)
-	p := f.start(t0, "a-0", "StatefulSet/a", func(o *state.Object) {
+	f := new(podlogtest.Fleet)
+	p := f.Start(t0, "a-0", "StatefulSet/a", func(o *state.Object) {
 		limits := state.Resources{Limits: state.Amounts{{Resource: "cpu", Value: 1}, {Resource: "memory", Value: 110e6}}}
 		o.Pod.Spec.Containers = []state.Container{{Name: "proxy", Role: state.Sidecar}, {Name: "no", Role: state.Sidecar}, {Name: "web", Resources: limits}, {Name: "app"}}
 	})
 	for _, c := range p.Last().Pod.Spec.Containers {
-		p.uses(t, c.Name, t0, 61, 100)
+		p.Uses(t, c.Name, t0, 61, 100)
 	}
 	const requests = "\n          requests:\n            cpu: 115m\n            memory: 115Mi"
 	want := `spec:
@@ -104,10 +105,10 @@ func TestPatchKeepsTheOrderOfContainers(t *testing.T) {
 }
 
 func TestTotalsCountOnlyScheduledPods(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "a-0", "StatefulSet/a", sized(1000, 300, 0)).uses(t, "app", t0, 61, 100)
-	f.start(t0, "a-1", "StatefulSet/a", sized(1000, 300, 0)).uses(t, "app", t0, 61, 100)
-	f.start(t0, "a-2", "StatefulSet/a", sized(1000, 300, 0), on(""))
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "a-0", "StatefulSet/a", sized(1000, 300, 0)).Uses(t, "app", t0, 61, 100)
+	f.Start(t0, "a-1", "StatefulSet/a", sized(1000, 300, 0)).Uses(t, "app", t0, 61, 100)
+	f.Start(t0, "a-2", "StatefulSet/a", sized(1000, 300, 0), podlogtest.On(""))
 	result := adviceFor(t, f, false)
 	want := apiv1.Requested{Requests: apiv1.Amounts{CPU: 2000, Memory: 600 * mebibyte}, Unused: apiv1.Amounts{CPU: 1800, Memory: 400 * mebibyte}}
 	if result.Sum.Requested != want || len(result.Namespaces) != 1 || result.Namespaces[0].Requested != want {
@@ -124,9 +125,9 @@ func TestVerdictOnARollout(t *testing.T) {
 		200: "a pod uses 100 % more CPU and 100 % more memory",
 		50:  "a pod uses 50 % less CPU and 50 % less memory",
 	} {
-		f := new(fakeFleet)
-		f.start(t0, "a-0", "StatefulSet/a", label("controller-revision-hash", "a-1")).uses(t, "app", t0, 10, 100).change(t0 + 600)
-		f.start(t0+600, "a-1", "StatefulSet/a", label("controller-revision-hash", "a-2")).uses(t, "app", t0+600, 10, after)
+		f := new(podlogtest.Fleet)
+		f.Start(t0, "a-0", "StatefulSet/a", podlogtest.Label("controller-revision-hash", "a-1")).Uses(t, "app", t0, 10, 100).Change(t0 + 600)
+		f.Start(t0+600, "a-1", "StatefulSet/a", podlogtest.Label("controller-revision-hash", "a-2")).Uses(t, "app", t0+600, 10, after)
 		if got := adviceFor(t, f, false).Workloads[0].Verdict; !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -134,10 +135,10 @@ func TestVerdictOnARollout(t *testing.T) {
 }
 
 func TestTotalsDuringARollout(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "a-0", "StatefulSet/a", label("controller-revision-hash", "a-1"), sized(200, 300, 0)).uses(t, "app", t0, 61, 100)
-	f.start(t0, "a-1", "StatefulSet/a", label("controller-revision-hash", "a-2"), sized(500, 300, 0)).uses(t, "app", t0, 61, 100)
-	f.start(t0+60, "a-2", "StatefulSet/a", label("controller-revision-hash", "a-3"), sized(4000, 300, 0), on(""))
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "a-0", "StatefulSet/a", podlogtest.Label("controller-revision-hash", "a-1"), sized(200, 300, 0)).Uses(t, "app", t0, 61, 100)
+	f.Start(t0, "a-1", "StatefulSet/a", podlogtest.Label("controller-revision-hash", "a-2"), sized(500, 300, 0)).Uses(t, "app", t0, 61, 100)
+	f.Start(t0+60, "a-2", "StatefulSet/a", podlogtest.Label("controller-revision-hash", "a-3"), sized(4000, 300, 0), podlogtest.On(""))
 	if got := adviceFor(t, f, false).Sum; got.Requests.CPU != 700 || got.Unused.CPU != 500 {
 		t.Errorf("got %+v, want 700m, of which 500m are unused", got)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -30,7 +31,7 @@ func (s *Source) pastAllocatable(ctx context.Context, at int64, timeout time.Dur
 		}
 		for i := range log.Histories {
 			if h := &log.Histories[i]; h.Kind == state.KindNode && h.Ended() == 0 {
-				byNode[h.Name] = amounts(h.Last().Node.Allocatable)
+				byNode[h.Name] = podlog.Amounts(h.Last().Node.Allocatable)
 			}
 		}
 		return nil

@@ -7,22 +7,13 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 func cores(n float64) func(*state.Object) {
 	return func(o *state.Object) { o.Node.Allocatable = state.Amounts{{Resource: "cpu", Value: n}} }
-}
-
-// addNode adds a Node to its own log. The result has the methods of a pod's history.
-func (f *fakeFleet) addNode(at int64, name string, edit func(*state.Object)) *pod {
-	o := &state.Object{Created: at, Node: &state.Node{}}
-	edit(o)
-	ref := state.Ref{Kind: state.KindNode, Name: name, UID: name}
-	n := &pod{state.History{Ref: ref, Versions: []state.Version{{Serial: 1, At: at, Object: o}}}, f, name}
-	f.pods = append(f.pods, n)
-	return n
 }
 
 func TestAllocatableIsThatAtTheEndOfThePeriod(t *testing.T) {
@@ -37,12 +28,12 @@ func TestAllocatableIsThatAtTheEndOfThePeriod(t *testing.T) {
 		"now":                       {end: time.Now().Unix() + hour, missing: "resized", millicores: 16_000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := &fakeFleet{since: t0, missing: c.missing}
-			f.addNode(t0, "deleted", cores(1)).change(t0 + hour)
-			f.addNode(t0, "resized", cores(2)).change(t0+hour, cores(4))
-			f.addNode(t0+hour, "added", cores(8))
+			f := &podlogtest.Fleet{Since: t0, Missing: c.missing}
+			f.AddNode(t0, "deleted", cores(1)).Change(t0 + hour)
+			f.AddNode(t0, "resized", cores(2)).Change(t0+hour, cores(4))
+			f.AddNode(t0+hour, "added", cores(8))
 			current := &hardware.Node{Allocatable: []hardware.Amount{{Resource: "cpu", Value: 16}, {Resource: "memory", Value: mebibyte}}}
-			s := f.source()
+			s := sourceOf(f)
 			s.Nodes = hardware.SourceFunc(func() iter.Seq[*hardware.Node] { return slices.Values([]*hardware.Node{current}) })
 			result, err := s.Select(t.Context(), apiv1.WorkloadRequest{From: t0, To: c.end, Timeout: time.Minute})
 			if err != nil {

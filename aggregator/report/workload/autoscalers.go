@@ -11,15 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
-
-// Objects reads the current objects from the aggregator's memory. *fleet.Scoped implements it.
-type Objects interface {
-	Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Absence, error)
-}
 
 // A utilizationTarget is the share of a request at which a HorizontalPodAutoscaler keeps the mean usage.
 type utilizationTarget struct {

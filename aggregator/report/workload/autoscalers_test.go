@@ -5,6 +5,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -63,9 +64,9 @@ func TestNoteOnAutoscalers(t *testing.T) {
 		"deleted":                     {330, autoscaler{deleted: true}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fakeFleet)
-			f.start(t0, "a-0", "StatefulSet/a", sized(tt.request, tt.request, 0), others).uses(t, "app", t0, 61, 100)
-			s := f.source()
+			f := new(podlogtest.Fleet)
+			f.Start(t0, "a-0", "StatefulSet/a", sized(tt.request, tt.request, 0), others).Uses(t, "app", t0, 61, 100)
+			s := sourceOf(f)
 			s.Objects = tt.autoscaler
 			q := twoHours
 			q.Namespace = "shop"

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -15,7 +17,7 @@ import (
 
 // A replay returns each record from 150 nodes.
 type replay struct {
-	*fakeFleet
+	*podlogtest.Fleet
 	records [][]byte
 }
 
@@ -28,21 +30,21 @@ func (r replay) States(_ context.Context, q states.Query, _ time.Duration, add f
 
 // BenchmarkSelect merges the records of 150,000 pods in 1000 Deployments, as 5000 nodes return them.
 func BenchmarkSelect(b *testing.B) {
-	r := replay{fakeFleet: new(fakeFleet)}
+	r := replay{Fleet: new(podlogtest.Fleet)}
 	for i := range 1000 {
-		p := r.start(t0, fmt.Sprint("pod-", i), fmt.Sprint("ReplicaSet/a Deployment/deployment-", i), limit("memory", 1<<30))
+		p := r.Start(t0, fmt.Sprint("pod-", i), fmt.Sprint("ReplicaSet/a Deployment/deployment-", i), podlogtest.Limit("memory", 1<<30))
 		for j := range int64(30) {
-			p.uses(b, "app", t0+60*j, 1, uint64(100+3*j))
+			p.Uses(b, "app", t0+60*j, 1, uint64(100+3*j))
 		}
 	}
-	f := filter("", twoHours.From, twoHours.To)
-	if _, err := r.fakeFleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period}}, 0, func(_ string, record []byte) error {
+	f := podlog.Filter("", twoHours.From, twoHours.To)
+	if _, err := r.Fleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period}}, 0, func(_ string, record []byte) error {
 		r.records = append(r.records, bytes.Clone(record))
 		return nil
 	}); err != nil {
 		b.Fatal(err)
 	}
-	s := r.source()
+	s := sourceOf(r.Fleet)
 	s.Fleet = r
 	b.ReportAllocs()
 	for b.Loop() {

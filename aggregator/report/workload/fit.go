@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -33,7 +34,7 @@ func (s *Source) nodeSizes(ctx context.Context) (sizes nodeSizes, _ error) {
 	}
 	seen := map[apiv1.Amounts]bool{}
 	for n := range nodes {
-		size := amounts(state.Amounts{
+		size := podlog.Amounts(state.Amounts{
 			{Resource: "cpu", Value: hardware.AmountOf(n.Allocatable, "cpu")}, {Resource: "memory", Value: hardware.AmountOf(n.Allocatable, "memory")},
 		})
 		if size.CPU == 0 || size.Memory == 0 {
@@ -79,7 +80,7 @@ func describeAmounts(a apiv1.Amounts) string {
 func podRequests(spec *workload.Spec, advice map[string]*apiv1.Recommendation) apiv1.Amounts {
 	var running, starting apiv1.Amounts
 	for _, c := range spec.Containers { // Init containers and sidecars come first.
-		requests := amounts(c.Requests)
+		requests := podlog.Amounts(c.Requests)
 		if r := advice[c.Name]; r != nil {
 			requests = apiv1.Amounts{CPU: cmp.Or(r.Requests.CPU, requests.CPU), Memory: cmp.Or(r.Requests.Memory, requests.Memory)}
 		}
@@ -89,7 +90,7 @@ func podRequests(spec *workload.Spec, advice map[string]*apiv1.Recommendation) a
 			running = sum(running, requests)
 		}
 	}
-	return higher(amounts(spec.Requests), higher(running, starting))
+	return higher(podlog.Amounts(spec.Requests), higher(running, starting))
 }
 
 // confine withdraws the raises that no node could honour, and adds notes about them.

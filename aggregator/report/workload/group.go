@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
@@ -88,12 +89,12 @@ func (g *group) history(q *model.Query) (listed []apiv1.Revision, others int) {
 func podsOf(r *workload.Record, q *model.Query) apiv1.WorkloadPods {
 	pods := apiv1.WorkloadPods{Pods: r.Pods, Ended: r.Ended, Guessed: r.Guessed, Containers: []apiv1.WorkloadContainer{}}
 	if r.Spec != nil {
-		pods.Requests, pods.Limits = amounts(r.Spec.Requests), amounts(r.Spec.Limits)
+		pods.Requests, pods.Limits = podlog.Amounts(r.Spec.Requests), podlog.Amounts(r.Spec.Limits)
 	}
 	for _, of := range r.Containers {
 		spec := r.Spec.Container(of.Name) // zero for a container of an earlier revision, or an ephemeral one
 		c := apiv1.WorkloadContainer{
-			Name: of.Name, Role: spec.Role, Image: spec.Image, Requests: amounts(spec.Requests), Limits: amounts(spec.Limits),
+			Name: of.Name, Role: spec.Role, Image: spec.Image, Requests: podlog.Amounts(spec.Requests), Limits: podlog.Amounts(spec.Limits),
 			Covered: of.Use.Covered(q), Restarts: of.Restarts, OOMKills: of.OOMKills,
 		}
 		c.Mean.CPU, c.P95.CPU, c.Max.CPU = statistics(&of.Use.CPU, of.CPUSum)

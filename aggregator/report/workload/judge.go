@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
@@ -52,7 +53,7 @@ func judge(c *apiv1.WorkloadContainer, scheduled []scheduledPods) {
 	var pods uint64
 	for _, s := range scheduled {
 		pods += s.pods
-		c.Unused = sum(c.Unused, times(s.pods, unused(amounts(s.spec.Container(c.Name).Requests), c.P95)))
+		c.Unused = sum(c.Unused, times(s.pods, unused(podlog.Amounts(s.spec.Container(c.Name).Requests), c.P95)))
 	}
 	isExcessive := func(request, advice, worth uint64) bool {
 		return advice > 0 && request >= excess*advice && pods*(request-advice) >= worth
@@ -90,12 +91,12 @@ func unusedByPod(w *apiv1.Workload, spec *workload.Spec) (left apiv1.Amounts) {
 	var used apiv1.Used
 	for _, c := range w.Containers {
 		if own := spec.Container(c.Name); own.Name != "" && own.Role != state.Init {
-			left = sum(left, unused(amounts(own.Requests), c.P95))
+			left = sum(left, unused(podlog.Amounts(own.Requests), c.P95))
 			used = apiv1.Used{CPU: sumOfKnown(used.CPU, c.P95.CPU), Memory: sumOfKnown(used.Memory, c.P95.Memory)}
 		}
 	}
 	// The containers share any pod-level requests.
-	shared := amounts(spec.Requests)
+	shared := podlog.Amounts(spec.Requests)
 	if shared.CPU > 0 {
 		left.CPU = unused(shared, used).CPU
 	}
@@ -137,6 +138,6 @@ func caveats(w *apiv1.Workload, spec *workload.Spec) (notes []string) {
 }
 
 func isBurstable(c state.Container) bool {
-	limits := amounts(c.Limits)
-	return limits.CPU == 0 || limits.Memory == 0 || limits != amounts(c.Requests)
+	limits := podlog.Amounts(c.Limits)
+	return limits.CPU == 0 || limits.Memory == 0 || limits != podlog.Amounts(c.Requests)
 }

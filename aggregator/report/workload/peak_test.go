@@ -3,6 +3,8 @@ package workload
 import (
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 )
 
 func TestPeakKeepsTheMemoryRequest(t *testing.T) {
@@ -20,10 +22,10 @@ func TestPeakKeepsTheMemoryRequest(t *testing.T) {
 		"no request":                   {0, 4096, 74, "can exhaust the node"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fakeFleet)
-			p := f.start(t0, "a-0", "StatefulSet/a", sized(100, float64(tt.request), 0))
-			p.uses(t, "app", t0, 61, 63)
-			p.uses(t, "app", t0+hour+60, 1, tt.peak)
+			f := new(podlogtest.Fleet)
+			p := f.Start(t0, "a-0", "StatefulSet/a", sized(100, float64(tt.request), 0))
+			p.Uses(t, "app", t0, 61, 63)
+			p.Uses(t, "app", t0+hour+60, 1, tt.peak)
 			w := adviceFor(t, f, false).Workloads[0]
 			if r := w.Containers[0].Recommended; r.Requests.Memory != tt.want*mebibyte || r.Limits.Memory != 0 {
 				t.Errorf("got %+v, want a request of %d MiB and no limit", r, tt.want)
@@ -34,9 +36,9 @@ func TestPeakKeepsTheMemoryRequest(t *testing.T) {
 }
 
 func TestPeakOfAnEarlierImageCounts(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "a-0", "StatefulSet/a", sized(100, 256, 2000)).uses(t, "app", t0, 1, 1000).change(t0 + 60)
-	f.start(t0+60, "a-1", "StatefulSet/a", sized(100, 256, 2000), image("app:2")).uses(t, "app", t0+60, 61, 63)
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "a-0", "StatefulSet/a", sized(100, 256, 2000)).Uses(t, "app", t0, 1, 1000).Change(t0 + 60)
+	f.Start(t0+60, "a-1", "StatefulSet/a", sized(100, 256, 2000), podlogtest.Image("app:2")).Uses(t, "app", t0+60, 61, 63)
 	r := adviceFor(t, f, true).Workloads[0].Containers[0].Recommended
 	if r.Requests.Memory != 256*mebibyte || r.Limits.Memory != 1250*mebibyte {
 		t.Errorf("got %+v, want a request of 256 MiB and a limit of 1250 MiB", r)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -54,7 +55,7 @@ func (g *group) recommend(current *workload.Spec, container string, lowerLimits 
 			continue
 		}
 		if share := g.throttled[containerKey{name, container}]; share > 0 {
-			throttled, cappedAt = max(throttled, share), max(cappedAt, amounts(then.Limits).CPU)
+			throttled, cappedAt = max(throttled, share), max(cappedAt, podlog.Amounts(then.Limits).CPU)
 		}
 		completed = completed || revision.Completed > 0
 		for _, c := range revision.Containers {
@@ -68,14 +69,14 @@ func (g *group) recommend(current *workload.Spec, container string, lowerLimits 
 	if longEnough && cpu.Len() >= minSamples {
 		r.Requests.CPU = max(minCPU, plus(cpu.Quantile(quantile), requestMargin, 1))
 		if throttled > 0 {
-			r.Requests.CPU, r.Throttled = max(r.Requests.CPU, amounts(spec.Requests).CPU), math.Round(100*throttled)/100
+			r.Requests.CPU, r.Throttled = max(r.Requests.CPU, podlog.Amounts(spec.Requests).CPU), math.Round(100*throttled)/100
 		}
 		// A sample is a mean over seconds, so it does not show the bursts that a lower limit would throttle.
-		if limit := amounts(spec.Limits).CPU; limit > 0 {
+		if limit := podlog.Amounts(spec.Limits).CPU; limit > 0 {
 			r.Limits.CPU = max(limit, r.Requests.CPU, plus(max(cpu.Highest, cappedAt), limitMargin, 1))
 		}
 	}
-	limit := cmp.Or(amounts(spec.Limits).Memory, amounts(current.Limits).Memory)
+	limit := cmp.Or(podlog.Amounts(spec.Limits).Memory, podlog.Amounts(current.Limits).Memory)
 	if longEnough && memory.Len() >= minSamples || limit > 0 && used.KilledAt >= limit {
 		r.Requests.Memory, r.KilledAt = max(minMemory, plus(used.KilledAt, 0, mebibyte)), used.KilledAt
 		if memory.Len() > 0 {
@@ -83,7 +84,7 @@ func (g *group) recommend(current *workload.Spec, container string, lowerLimits 
 		}
 		r.Limits.Memory = max(r.Requests.Memory, plus(memory.Highest, limitMargin, mebibyte), plus(used.KilledAt, killMargin, mebibyte))
 		// A lower limit frees nothing for the scheduler, and a peak that the period lacks would be a kill.
-		if own := amounts(spec.Limits).Memory; !lowerLimits && (own == 0 || own > r.Limits.Memory) {
+		if own := podlog.Amounts(spec.Limits).Memory; !lowerLimits && (own == 0 || own > r.Limits.Memory) {
 			r.Limits.Memory = own
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -14,13 +15,13 @@ import (
 
 // Revisions returns those of the request's workload. They have no usage, so nodes read no samples.
 func (s *Source) Revisions(ctx context.Context, q apiv1.WorkloadRequest) (_ []apiv1.Revision, covered coverage.Coverage, _ error) {
-	if err := s.check(ctx, q.Namespace); err != nil {
+	if err := s.Check(ctx, q.Namespace); err != nil {
 		return nil, covered, err
 	}
-	f := scheduled(filter(q.Namespace, q.From, q.To))
+	f := podlog.Scheduled(podlog.Filter(q.Namespace, q.From, q.To))
 	op := &workload.Usage{Period: f.Period, NoSamples: true}
 	var g group
-	err := s.run(ctx, f, q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (_ bool, err error) {
+	err := s.Run(ctx, f, q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (_ bool, err error) {
 		g.revisions = map[string]*workload.Record{}
 		covered, err = s.Fleet.States(ctx, states.Query{Filter: f, Workloads: op}, timeout, func(_ string, b []byte) error {
 			r, err := workload.ReadRecord(b)

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/current"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -28,9 +31,20 @@ const revisionBytes, containerBytes, podBytes, limitedBytes = 1 << 10, 2 << 10, 
 // sameNodes is the time for which the current nodes count as those at the end of a period.
 const sameNodes = 5 * time.Minute
 
-// Select implements [apiv1.Workloads].
+// A Source implements [apiv1.WorkloadSource]. It is safe for concurrent use.
+type Source struct {
+	podlog.Reader
+	// Throttling, if not nil, keeps recommendations from trusting usage that a limit has capped.
+	Throttling Throttling
+	// Nodes, if not nil, keeps recommendations within the sizes of nodes.
+	Nodes hardware.Source
+	// Objects, if not nil, supplies the current readiness and the autoscalers.
+	Objects current.Objects
+}
+
+// Select implements [apiv1.WorkloadSource].
 func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.WorkloadResult, error) {
-	if err := s.check(ctx, q.Namespace); err != nil {
+	if err := s.Check(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
 	deadline := time.Now().Add(q.Timeout)
@@ -38,14 +52,14 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err != nil {
 		return nil, err
 	}
-	f := filter(q.Namespace, q.From, q.To)
+	f := podlog.Filter(q.Namespace, q.From, q.To)
 	op := &workload.Usage{Period: f.Period}
 	// Unscheduled pods count only at the end of the period.
 	end := min(q.To, time.Now().Unix())
-	pending := filter(q.Namespace, end, end)
+	pending := podlog.Filter(q.Namespace, end, end)
 	pending.Where = model.Select(model.Equal(model.NodeLabel, ""))
 	var result *apiv1.WorkloadResult
-	err = s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
+	err = s.Run(ctx, podlog.Scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
 		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}, limited: map[problems.Name][]revisionOf{}}
 		add := func(node string, b []byte) error {
 			r, err := workload.ReadRecord(b)
@@ -73,7 +87,8 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err == nil {
 		err = s.noteAutoscalers(ctx, q.Namespace, result.Workloads)
 	}
-	if err == nil && s.endsNow(q.To) {
+	hasHealth := s.Objects != nil && current.EndsNow(q.To)
+	if err == nil && hasHealth {
 		s.addHealth(ctx, q.Namespace, result.Workloads)
 	}
 	if err == nil && q.Namespace == "" && nodes.visible {

@@ -11,17 +11,25 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+const (
+	t0   = podlogtest.T0
+	hour = 3600
+)
+
+func sourceOf(f *podlogtest.Fleet) *Source { return &Source{Reader: f.Reader()} }
+
 // twoHours is the period of most queries.
 var twoHours = apiv1.WorkloadRequest{From: t0, To: t0 + 2*hour - 1, Timeout: time.Minute}
 
-func selectWorkloads(t *testing.T, f *fakeFleet, q apiv1.WorkloadRequest) *apiv1.WorkloadResult {
+func selectWorkloads(t *testing.T, f *podlogtest.Fleet, q apiv1.WorkloadRequest) *apiv1.WorkloadResult {
 	t.Helper()
-	result, err := f.source().Select(t.Context(), q)
+	result, err := sourceOf(f).Select(t.Context(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,72 +66,72 @@ func describe(p apiv1.WorkloadPods) (text string) {
 func TestWorkloads(t *testing.T) {
 	const web, report = "ReplicaSet/web-1 Deployment/web", "Job/report-29912345 CronJob/report"
 	for name, c := range map[string]struct {
-		build func(*testing.T, *fakeFleet)
+		build func(*testing.T, *podlogtest.Fleet)
 		want  []string
 	}{
-		"a rollout": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0-hour, "web-a", web, limit("memory", 64*mebibyte)).uses(t, "app", t0, 30, 100).change(t0 + hour)
-			f.start(t0+hour, "web-b", web, limit("memory", 128*mebibyte), on("node-2")).uses(t, "app", t0+hour, 10, 20)
-			f.start(t0+hour+60, "web-undone", web, limit("memory", mebibyte)).change(t0 + hour + 90)
-			f.start(t0-hour, "web-before", web).change(t0 - 1)
-			f.start(t0+2*hour, "web-after", web)
+		"a rollout": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0-hour, "web-a", web, podlogtest.Limit("memory", 64*mebibyte)).Uses(t, "app", t0, 30, 100).Change(t0 + hour)
+			f.Start(t0+hour, "web-b", web, podlogtest.Limit("memory", 128*mebibyte), podlogtest.On("node-2")).Uses(t, "app", t0+hour, 10, 20)
+			f.Start(t0+hour+60, "web-undone", web, podlogtest.Limit("memory", mebibyte)).Change(t0 + hour + 90)
+			f.Start(t0-hour, "web-before", web).Change(t0 - 1)
+			f.Start(t0+2*hour, "web-after", web)
 		}, []string{"Deployment web: pods=1 ended=2; app limit=128 mean=80 p95=100 max=100"}},
-		"a CronJob that finished before the watch": {func(t *testing.T, f *fakeFleet) {
-			f.since = t0 + hour
-			f.start(t0, "report-29912345-x7k2p", report, terminates(t0+300, "Completed", "Succeeded")).uses(t, "app", t0, 5, 90)
+		"a CronJob that finished before the watch": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Since = t0 + hour
+			f.Start(t0, "report-29912345-x7k2p", report, podlogtest.Terminates(t0+300, "Completed", "Succeeded")).Uses(t, "app", t0, 5, 90)
 		}, []string{"CronJob report: ended=1; app mean=90 p95=90 max=90"}},
-		"pods that finished before the period": {func(_ *testing.T, f *fakeFleet) {
-			f.start(t0-hour, "report-a", report, terminates(t0-hour, state.OOMKilled, "Failed"))
-			f.start(t0-hour, "once-a", "Job/once", terminates(t0-hour, "Completed", "Succeeded"))
+		"pods that finished before the period": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0-hour, "report-a", report, podlogtest.Terminates(t0-hour, state.OOMKilled, "Failed"))
+			f.Start(t0-hour, "once-a", "Job/once", podlogtest.Terminates(t0-hour, "Completed", "Succeeded"))
 		}, []string{"CronJob report:; app"}},
-		"kills without samples": {func(_ *testing.T, f *fakeFleet) {
-			f.start(t0-hour, "web-a", web).crashes(t0 - 100).crashes(t0).crashes(t0 + 100).crashes(t0 + 2*hour - 1)
-			f.start(t0, "once-a", "Job/once").change(t0+5, terminates(t0+4, state.OOMKilled, "Running")).
-				change(t0+6, func(o *state.Object) { o.Pod.Phase = "Failed" }).change(t0 + 99)
+		"kills without samples": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0-hour, "web-a", web).Crashes(t0 - 100).Crashes(t0).Crashes(t0 + 100).Crashes(t0 + 2*hour - 1)
+			f.Start(t0, "once-a", "Job/once").Change(t0+5, podlogtest.Terminates(t0+4, state.OOMKilled, "Running")).
+				Change(t0+6, func(o *state.Object) { o.Pod.Phase = "Failed" }).Change(t0 + 99)
 		}, []string{"Job once: ended=1; app kills=1", "Deployment web: pods=1; app restarts=2 kills=3"}},
-		"restarts before the watch": {func(_ *testing.T, f *fakeFleet) {
-			f.since = t0 + hour
+		"restarts before the watch": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Since = t0 + hour
 			eight := func(o *state.Object) { o.Pod.Containers[0].Restarts = 8 }
-			f.start(t0, "new", "", terminates(t0+60, state.OOMKilled, "Running"), restarts(t0+70), eight)
-			f.start(t0-hour, "old", "", terminates(t0+60, state.OOMKilled, "Running"), restarts(t0+70), eight)
+			f.Start(t0, "new", "", podlogtest.Terminates(t0+60, state.OOMKilled, "Running"), podlogtest.Restarts(t0+70), eight)
+			f.Start(t0-hour, "old", "", podlogtest.Terminates(t0+60, state.OOMKilled, "Running"), podlogtest.Restarts(t0+70), eight)
 		}, []string{"Pod new: pods=1; app restarts=8 kills=1", "Pod old: pods=1; app restarts=1 kills=1"}},
-		"roles and pod-level resources": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0-hour, "db-0", "StatefulSet/db", composite).uses(t, "proxy", t0, 1, 7).uses(t, "debug", t0, 1, 3)
+		"roles and pod-level resources": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0-hour, "db-0", "StatefulSet/db", podlogtest.Composite).Uses(t, "proxy", t0, 1, 7).Uses(t, "debug", t0, 1, 3)
 		}, []string{"StatefulSet db: pods=1 request=2000 limit=4096; app; boot init; debug mean=3 p95=3 max=3; proxy sidecar request=570 mean=7 p95=7 max=7"}},
-		"pending pods": {func(_ *testing.T, f *fakeFleet) {
-			f.start(t0, "web-a", web, on("")).change(t0 + 60)
-			f.start(t0+60, "web-a", web)
-			f.start(t0, "web-b", web, on(""))
+		"pending pods": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "web-a", web, podlogtest.On("")).Change(t0 + 60)
+			f.Start(t0+60, "web-a", web)
+			f.Start(t0, "web-b", web, podlogtest.On(""))
 		}, []string{"Deployment web: pods=2; app"}},
-		"a period before the watch": {func(t *testing.T, f *fakeFleet) {
-			f.since = t0 + 3*hour
-			f.start(t0, "odd", web).uses(t, "app", t0, 2, 10)
-			f.start(t0+3*hour, "later", "")
+		"a period before the watch": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Since = t0 + 3*hour
+			f.Start(t0, "odd", web).Uses(t, "app", t0, 2, 10)
+			f.Start(t0+3*hour, "later", "")
 		}, []string{"Deployment web: pods=1; app mean=10 p95=10 max=10"}},
-		"pods that no aggregator saw": {func(t *testing.T, f *fakeFleet) {
-			f.since = t0 + hour
-			f.start(t0, "web-5d7bc94f68-x7k2p", web)
-			f.unseen("web-77777b4c5d-bbbbb").uses(t, "app", t0, 20, 30).uses(t, "proxy", t0, 1, 1)
-			f.unseen("web-frontend-bbbbb").uses(t, "app", t0, 1, 999)
-			f.unseen("db-0").uses(t, "app", t0, 1, 10)
-			f.start(t0+hour, "db-0", "StatefulSet/db").uses(t, "app", t0+hour, 1, 20)
+		"pods that no aggregator saw": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Since = t0 + hour
+			f.Start(t0, "web-5d7bc94f68-x7k2p", web)
+			f.Unseen("web-77777b4c5d-bbbbb").Uses(t, "app", t0, 20, 30).Uses(t, "proxy", t0, 1, 1)
+			f.Unseen("web-frontend-bbbbb").Uses(t, "app", t0, 1, 999)
+			f.Unseen("db-0").Uses(t, "app", t0, 1, 10)
+			f.Start(t0+hour, "db-0", "StatefulSet/db").Uses(t, "app", t0+hour, 1, 20)
 		}, []string{
 			"StatefulSet db: pods=1 guessed=1; app mean=15 p95=20 max=20",
 			"Deployment web: pods=1 guessed=1; app mean=30 p95=30 max=30; proxy mean=1 p95=1 max=1", "2 guessed, 1 unassigned",
 		}},
-		"a name that fits two workloads": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", "DaemonSet/log")
-			f.start(t0, "b", "Job/log")
-			f.unseen("log-x7k2p").uses(t, "app", t0, 1, 1)
+		"a name that fits two workloads": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", "DaemonSet/log")
+			f.Start(t0, "b", "Job/log")
+			f.Unseen("log-x7k2p").Uses(t, "app", t0, 1, 1)
 		}, []string{"DaemonSet log: pods=1; app", "Job log: pods=1; app", "0 guessed, 1 unassigned"}},
-		"a missing node": {func(_ *testing.T, f *fakeFleet) {
-			f.missing = "node-2"
-			f.start(t0, "etcd-node-1", "Node/node-1")
-			f.start(t0, "etcd-node-2", "Node/node-2", on("node-2"))
+		"a missing node": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Missing = "node-2"
+			f.Start(t0, "etcd-node-1", "Node/node-1")
+			f.Start(t0, "etcd-node-2", "Node/node-2", podlogtest.On("node-2"))
 		}, []string{"StaticPod etcd: pods=2; app", "1 missing"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fakeFleet)
+			f := new(podlogtest.Fleet)
 			c.build(t, f)
 			result := selectWorkloads(t, f, twoHours)
 			var got []string
@@ -144,11 +152,11 @@ func TestWorkloads(t *testing.T) {
 
 // The pods of a StatefulSet have one name, and each counts for its own revision.
 func TestRevisions(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "other", "")
-	f.start(t0-hour, "db-0", "StatefulSet/db", label("controller-revision-hash", "old"), limit("memory", 64*mebibyte)).
-		uses(t, "app", t0, 5, 60).crashes(t0 + 200).change(t0 + 299)
-	f.start(t0+300, "db-0", "StatefulSet/db", label("controller-revision-hash", "new")).uses(t, "app", t0+300, 5, 100)
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "other", "")
+	f.Start(t0-hour, "db-0", "StatefulSet/db", podlogtest.Label("controller-revision-hash", "old"), podlogtest.Limit("memory", 64*mebibyte)).
+		Uses(t, "app", t0, 5, 60).Crashes(t0 + 200).Change(t0 + 299)
+	f.Start(t0+300, "db-0", "StatefulSet/db", podlogtest.Label("controller-revision-hash", "new")).Uses(t, "app", t0+300, 5, 100)
 	q := twoHours
 	q.Namespace, q.Workload = "shop", state.Owner{Kind: "statefulset", Name: "db"}
 	var got []string
@@ -167,36 +175,40 @@ func TestRevisions(t *testing.T) {
 func TestRecommendations(t *testing.T) {
 	const job = "Job/a"
 	for name, c := range map[string]struct {
-		build func(*testing.T, *fakeFleet)
+		build func(*testing.T, *podlogtest.Fleet)
 		want  [4]uint64 // the request and limit of CPU, and of memory in MiB
 	}{
-		"a peak": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job, limit("cpu", 0.4)).uses(t, "app", t0, 61, 63).uses(t, "app", t0+hour+60, 1, 400)
+		"a peak": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("cpu", 0.4)).Uses(t, "app", t0, 61, 63).Uses(t, "app", t0+hour+60, 1, 400)
 		}, [4]uint64{73, 500, 74, 500}},
-		"idle, with a CPU limit":    {func(t *testing.T, f *fakeFleet) { f.start(t0, "a", job, limit("cpu", 1)).uses(t, "app", t0, 61, 1) }, [4]uint64{10, 1000, 16, 16}},
-		"idle, without a CPU limit": {func(t *testing.T, f *fakeFleet) { f.start(t0, "a", job).uses(t, "app", t0, 61, 1) }, [4]uint64{10, 0, 16, 16}},
-		"less than an hour":         {func(t *testing.T, f *fakeFleet) { f.start(t0, "a", job).uses(t, "app", t0, 59, 100) }, [4]uint64{}},
-		"a completed run": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job).uses(t, "app", t0, 20, 100).change(t0+1200, terminates(t0+1200, "Completed", "Succeeded"))
+		"idle, with a CPU limit": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("cpu", 1)).Uses(t, "app", t0, 61, 1)
+		}, [4]uint64{10, 1000, 16, 16}},
+		"idle, without a CPU limit": {func(t *testing.T, f *podlogtest.Fleet) { f.Start(t0, "a", job).Uses(t, "app", t0, 61, 1) }, [4]uint64{10, 0, 16, 16}},
+		"less than an hour":         {func(t *testing.T, f *podlogtest.Fleet) { f.Start(t0, "a", job).Uses(t, "app", t0, 59, 100) }, [4]uint64{}},
+		"a completed run": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job).Uses(t, "app", t0, 20, 100).Change(t0+1200, podlogtest.Terminates(t0+1200, "Completed", "Succeeded"))
 		}, [4]uint64{115, 0, 115, 125}},
-		"too few samples": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job).uses(t, "app", t0, 19, 100).change(t0+1200, terminates(t0+1200, "Completed", "Succeeded"))
+		"too few samples": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job).Uses(t, "app", t0, 19, 100).Change(t0+1200, podlogtest.Terminates(t0+1200, "Completed", "Succeeded"))
 		}, [4]uint64{}},
-		"killed at start-up": {func(_ *testing.T, f *fakeFleet) { f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0 + 1) }, [4]uint64{0, 0, 128, 192}},
-		"killed, and just resized": {func(_ *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0+1).change(t0+60, limit("memory", 512*mebibyte))
+		"killed at start-up": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("memory", 128*mebibyte)).Crashes(t0 + 1)
+		}, [4]uint64{0, 0, 128, 192}},
+		"killed, and just resized": {func(_ *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("memory", 128*mebibyte)).Crashes(t0+1).Change(t0+60, podlogtest.Limit("memory", 512*mebibyte))
 		}, [4]uint64{}},
-		"killed at the previous limit": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0 + 1).change(t0 + 60)
-			f.start(t0+60, "b", job, limit("memory", 512*mebibyte)).uses(t, "app", t0+60, 61, 100)
+		"killed at the previous limit": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("memory", 128*mebibyte)).Crashes(t0 + 1).Change(t0 + 60)
+			f.Start(t0+60, "b", job, podlogtest.Limit("memory", 512*mebibyte)).Uses(t, "app", t0+60, 61, 100)
 		}, [4]uint64{115, 0, 128, 192}},
-		"killed with the previous image": {func(t *testing.T, f *fakeFleet) {
-			f.start(t0, "a", job, limit("memory", 512*mebibyte)).uses(t, "app", t0, 9, 500).crashes(t0 + 1).change(t0 + 600)
-			f.start(t0+60, "b", job, limit("memory", 512*mebibyte), image("app:2")).uses(t, "app", t0+60, 61, 100)
+		"killed with the previous image": {func(t *testing.T, f *podlogtest.Fleet) {
+			f.Start(t0, "a", job, podlogtest.Limit("memory", 512*mebibyte)).Uses(t, "app", t0, 9, 500).Crashes(t0 + 1).Change(t0 + 600)
+			f.Start(t0+60, "b", job, podlogtest.Limit("memory", 512*mebibyte), podlogtest.Image("app:2")).Uses(t, "app", t0+60, 61, 100)
 		}, [4]uint64{115, 0, 115, 125}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := new(fakeFleet)
+			f := new(podlogtest.Fleet)
 			c.build(t, f)
 			q := twoHours
 			q.LowerLimits = true
@@ -210,10 +222,10 @@ func TestRecommendations(t *testing.T) {
 
 // Containers are listed by name, but a patch needs their order in the pod.
 func TestRecommendationHasThePosition(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "a", "Job/a", func(o *state.Object) {
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "a", "Job/a", func(o *state.Object) {
 		o.Pod.Spec.Containers = append([]state.Container{{Name: "proxy", Role: state.Sidecar}}, o.Pod.Spec.Containers...)
-	}).uses(t, "app", t0, 61, 1)
+	}).Uses(t, "app", t0, 61, 1)
 	if c := selectWorkloads(t, f, twoHours).Workloads[0].Containers[0]; c.Name != "app" || c.Recommended.Position != 1 {
 		t.Errorf("got %+v, want app at position 1", c)
 	}
@@ -228,23 +240,23 @@ func TestManualQuotesTheRule(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	many := new(fakeFleet)
+	many := new(podlogtest.Fleet)
 	for i := range maxContainers/100 + 1 {
-		many.start(t0, fmt.Sprint("pod-", i), "", func(o *state.Object) {
+		many.Start(t0, fmt.Sprint("pod-", i), "", func(o *state.Object) {
 			for j := range 99 {
 				o.Pod.Spec.Containers = append(o.Pod.Spec.Containers, state.Container{Name: fmt.Sprint(j)})
 			}
 		})
 	}
 	for name, c := range map[string]struct {
-		fakeFleet *fakeFleet
-		code      query.Code
-		message   string
+		fleet   *podlogtest.Fleet
+		code    query.Code
+		message string
 	}{
-		"no watch": {&fakeFleet{unrecorded: errors.New("grant it")}, query.Unavailable, "grant it"},
+		"no watch": {&podlogtest.Fleet{WatchErr: errors.New("grant it")}, query.Unavailable, "grant it"},
 		"too many": {many, query.Invalid, "query one namespace"},
 	} {
-		_, err := c.fakeFleet.source().Select(t.Context(), twoHours)
+		_, err := sourceOf(c.fleet).Select(t.Context(), twoHours)
 		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != c.code || !strings.Contains(e.Message, c.message) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -253,9 +265,9 @@ func TestRefusals(t *testing.T) {
 
 func TestRefusedWhileMemoryIsInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := new(fakeFleet)
-		f.start(t0, "a", "")
-		s := f.source()
+		f := new(podlogtest.Fleet)
+		f.Start(t0, "a", "")
+		s := sourceOf(f)
 		s.Memory = budget.NewMemory(16000, 16000)
 		other, err := s.Memory.Open(t.Context(), 13000, 0)
 		if err != nil {
@@ -270,12 +282,12 @@ func TestRefusedWhileMemoryIsInUse(t *testing.T) {
 }
 
 func TestMemoryDoesNotFollowEndedPods(t *testing.T) {
-	f := new(fakeFleet)
+	f := new(podlogtest.Fleet)
 	for i := range int64(1000) {
-		f.start(t0+i, fmt.Sprint("report-", i), fmt.Sprintf("Job/report-%d CronJob/report", i), on(fmt.Sprint("node-", i%100))).
-			uses(t, "app", t0, 1, 100).change(t0 + i + 5)
+		f.Start(t0+i, fmt.Sprint("report-", i), fmt.Sprintf("Job/report-%d CronJob/report", i), podlogtest.On(fmt.Sprint("node-", i%100))).
+			Uses(t, "app", t0, 1, 100).Change(t0 + i + 5)
 	}
-	s := f.source()
+	s := sourceOf(f)
 	s.Memory = budget.NewMemory(16000, 16000)
 	if result, err := s.Select(t.Context(), twoHours); err != nil || result.Workloads[0].Ended != 1000 {
 		t.Errorf("got %+v, %v", result, err)

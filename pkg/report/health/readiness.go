@@ -1,4 +1,5 @@
 // Package health judges the readiness of pods and workloads, and the troubles of autoscalers, from their recorded states.
+// Several routes and the alerts share these judgements. The route /api/v1/health is in aggregator/report/health.
 //
 // The built-in alert WorkloadDown fires only for an overdue [Outage]. AutoscalerFailing and AutoscalerAtMaximum judge in PromQL.
 package health

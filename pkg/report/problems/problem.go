@@ -1,5 +1,21 @@
 // Package problems defines what can be wrong in a cluster now, and the checks that find it in the
-// current states and the newest samples.
+// current states and the newest samples. Package aggregator/report/problem gathers the facts.
+//
+//	apiserver.go    api_server_down, cut_off, watch_failing
+//	nodes.go        node_not_ready, node_missing, node_hot
+//	pods.go         crash_loop, cannot_start, pending
+//	workloads.go    no_ready_pod, autoscaler_failing, autoscaler_at_maximum
+//	requests.go     failing_requests
+//	rollouts.go     bad_rollout
+//	memory.go       oom_kill, near_memory_limit
+//	leaks.go        memory_leak
+//	volumes.go      volume_full
+//	throttling.go   throttled
+//	retention.go    retention
+//	alerts.go       alert, and the field alerts of other problems
+//	incidents.go    the field effects: the problems that one cause explains
+//	explain.go      the sentences that an object's state adds to its alerts
+//	facts.go        the order of the list, and the fields total and counts
 package problems
 
 import (

@@ -1,4 +1,4 @@
-package workload
+package top
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -19,6 +21,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
+
+const (
+	t0   = podlogtest.T0
+	hour = 3600
+)
+
+func sourceOf(f *podlogtest.Fleet) *Source { return &Source{Reader: f.Reader()} }
 
 // incident has four slots of a minute from t0. CPU in millicores equals memory in MiB:
 //
@@ -28,16 +37,16 @@ import (
 //	dump-zzzzz  node-1   -  - 70  -  not in the log
 //	late-qqqqq  node-2               never sampled
 //	next-wwwww                       unscheduled
-func incident(t *testing.T) *fakeFleet {
-	f := new(fakeFleet)
+func incident(t *testing.T) *podlogtest.Fleet {
+	f := new(podlogtest.Fleet)
 	const cart = "ReplicaSet/cart-1 Deployment/cart"
-	f.start(t0-hour, "cart-x7k2p", cart, label("tier", "web")).uses(t, "app", t0, 4, 10).uses(t, "proxy", t0, 4, 5)
-	f.start(t0-hour, "cart-b9q4z", cart, on("node-2")).crashes(t0+70).uses(t, "app", t0, 1, 20).uses(t, "app", t0+60, 1, 90).uses(t, "app", t0+120, 2, 20)
-	f.start(t0-hour, "db-0", "StatefulSet/db").change(t0+100).uses(t, "app", t0, 2, 40)
-	f.start(t0+110, "db-0", "StatefulSet/db", on("node-2")).uses(t, "app", t0+120, 2, 60)
-	f.unseen("dump-zzzzz").uses(t, "app", t0+120, 1, 70)
-	f.start(t0+10, "late-qqqqq", "Job/late", on("node-2")).change(t0 + 20)
-	f.start(t0+10, "next-wwwww", "Job/next", on(""))
+	f.Start(t0-hour, "cart-x7k2p", cart, podlogtest.Label("tier", "web")).Uses(t, "app", t0, 4, 10).Uses(t, "proxy", t0, 4, 5)
+	f.Start(t0-hour, "cart-b9q4z", cart, podlogtest.On("node-2")).Crashes(t0+70).Uses(t, "app", t0, 1, 20).Uses(t, "app", t0+60, 1, 90).Uses(t, "app", t0+120, 2, 20)
+	f.Start(t0-hour, "db-0", "StatefulSet/db").Change(t0+100).Uses(t, "app", t0, 2, 40)
+	f.Start(t0+110, "db-0", "StatefulSet/db", podlogtest.On("node-2")).Uses(t, "app", t0+120, 2, 60)
+	f.Unseen("dump-zzzzz").Uses(t, "app", t0+120, 1, 70)
+	f.Start(t0+10, "late-qqqqq", "Job/late", podlogtest.On("node-2")).Change(t0 + 20)
+	f.Start(t0+10, "next-wwwww", "Job/next", podlogtest.On(""))
 	for i, node := range []string{"node-1", "node-2"} {
 		b := chunk.NewBuilder(chunk.Header{Block: model.BlockOf(t0), Resolution: time.Minute})
 		for slot := range 4 {
@@ -47,14 +56,14 @@ func incident(t *testing.T) *fakeFleet {
 				t.Fatal(err)
 			}
 		}
-		f.chunks[node] = append(f.chunks[node], b.AppendChunk(nil))
+		f.Chunks[node] = append(f.Chunks[node], b.AppendChunk(nil))
 	}
 	return f
 }
 
 func getTop(s *Source, path string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	apiv1.New(apiv1.Config{Resolution: time.Minute, Rankings: s}, nil).
+	apiv1.New(apiv1.Config{Resolution: time.Minute, Top: s}, nil).
 		ServeHTTP(w, httptest.NewRequest(http.MethodGet, fmt.Sprintf("/api/v1/top/%s&start=%d&end=%d", path, t0, t0+239), nil))
 	return w
 }
@@ -88,7 +97,7 @@ func TestRank(t *testing.T) {
 		kills  = " restarts=1 kills=1\n"
 		carts  = "Deployment cart 0-180 last=[35] mean=52.5 peak=105@60 change=70"
 	)
-	source := incident(t).source()
+	source := sourceOf(incident(t))
 	for path, want := range map[string]string{
 		"pods?limit=0":                          db + "\n" + killed + kills + steady + "\n" + dump + " gone=true\ntotal=4",
 		"pods?limit=1&by=peak":                  killed + kills + "total=4",
@@ -115,7 +124,7 @@ func TestRank(t *testing.T) {
 }
 
 // noProbes is a fleet whose nodes time out in all probes.
-type noProbes struct{ Fleet }
+type noProbes struct{ podlog.Fleet }
 
 func (f noProbes) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
 	if len(q.Top.Probes) > 0 {
@@ -125,25 +134,25 @@ func (f noProbes) ParallelStates(ctx context.Context, q states.Query, timeout ti
 }
 
 func TestRankPeaksOfADay(t *testing.T) {
-	failing := incident(t).source()
+	failing := sourceOf(incident(t))
 	failing.Fleet = noProbes{failing.Fleet}
-	small := incident(t).source()
+	small := sourceOf(incident(t))
 	small.Memory = budget.NewMemory(1<<20, 800)
 	for name, c := range map[string]struct {
 		source    *Source
 		path      string
 		want, not string
 	}{
-		"namespace":            {incident(t).source(), "namespaces?", `"peak":165,`, "peakAtMost"},
-		"workload":             {incident(t).source(), "workloads?q=cart", `"peak":105,`, "peakAtMost"},
-		"p95 of slots":         {incident(t).source(), "namespaces?", `"p95":165,`, "p95Step"},
-		"p95 of means":         {incident(t).source(), "namespaces?p95=means", `"p95Step":360`, "peakAtMost"},
+		"namespace":            {sourceOf(incident(t)), "namespaces?", `"peak":165,`, "peakAtMost"},
+		"workload":             {sourceOf(incident(t)), "workloads?q=cart", `"peak":105,`, "peakAtMost"},
+		"p95 of slots":         {sourceOf(incident(t)), "namespaces?", `"p95":165,`, "p95Step"},
+		"p95 of means":         {sourceOf(incident(t)), "namespaces?p95=means", `"p95Step":360`, "peakAtMost"},
 		"failed probes":        {failing, "namespaces?", `"peakAtMost":`, "timeout"},
 		"no memory for bounds": {small, "namespaces?", `"peakStep":360`, "peakAtMost"},
 	} {
 		w := httptest.NewRecorder()
 		target := fmt.Sprintf("/api/v1/top/%s&window=24h&end=%d", c.path, t0+239)
-		apiv1.New(apiv1.Config{Resolution: time.Minute, Rankings: c.source}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
+		apiv1.New(apiv1.Config{Resolution: time.Minute, Top: c.source}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
 		if got := w.Body.String(); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("%s: want %s and no %s in %s", name, c.want, c.not, got)
 		}
@@ -152,27 +161,27 @@ func TestRankPeaksOfADay(t *testing.T) {
 
 func TestRankPodThatWaitsIsNotGone(t *testing.T) {
 	f := incident(t)
-	f.start(t0-hour, "mailer", "").uses(t, "app", t0, 1, 8).change(t0+30, terminates(t0+30, "Error", "Running"))
+	f.Start(t0-hour, "mailer", "").Uses(t, "app", t0, 1, 8).Change(t0+30, podlogtest.Terminates(t0+30, "Error", "Running"))
 	const want = "mailer node-1 mailer 0-0 last=[null] mean=8 peak=8@0 change=8\ntotal=1"
-	if got := describeTop(t, getTop(f.source(), "pods?q=mailer").Body.Bytes()); got != want {
+	if got := describeTop(t, getTop(sourceOf(f), "pods?q=mailer").Body.Bytes()); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
 func TestRankWithoutStatesOrMemory(t *testing.T) {
-	unwatched, unrecorded, small := incident(t), incident(t), incident(t).source()
-	unwatched.since, unrecorded.unrecorded, small.Memory = t0+60, errors.New("no API server"), budget.NewMemory(1<<20, 1000)
+	unwatched, unrecorded, small := incident(t), incident(t), sourceOf(incident(t))
+	unwatched.Since, unrecorded.WatchErr, small.Memory = t0+60, errors.New("no API server"), budget.NewMemory(1<<20, 1000)
 	for _, c := range []struct {
 		source *Source
 		path   string
 		status int
 		want   string
 	}{
-		{unwatched.source(), "pods?partial=deny", http.StatusOK, `"statesError":"the states of Kubernetes objects are incomplete`},
-		{unwatched.source(), "pods?partial=deny&labelSelector=tier", http.StatusServiceUnavailable, "no aggregator watched"},
-		{unwatched.source(), "workloads?limit=1", http.StatusOK, `"complete":false`},
-		{unrecorded.source(), "namespaces?limit=1", http.StatusOK, `"peakStep":15`},
-		{unrecorded.source(), "workloads?limit=1", http.StatusServiceUnavailable, "no API server"},
+		{sourceOf(unwatched), "pods?partial=deny", http.StatusOK, `"statesError":"the states of Kubernetes objects are incomplete`},
+		{sourceOf(unwatched), "pods?partial=deny&labelSelector=tier", http.StatusServiceUnavailable, "no aggregator watched"},
+		{sourceOf(unwatched), "workloads?limit=1", http.StatusOK, `"complete":false`},
+		{sourceOf(unrecorded), "namespaces?limit=1", http.StatusOK, `"peakStep":15`},
+		{sourceOf(unrecorded), "workloads?limit=1", http.StatusServiceUnavailable, "no API server"},
 		{small, "pods?limit=0", http.StatusBadRequest, "use a lower limit"},
 		{small, "pods?labelSelector=a%20b", http.StatusBadRequest, "labelSelector"},
 		{small, "pods?by=p95", http.StatusBadRequest, "last, mean, peak, change"},

@@ -1,4 +1,4 @@
-package workload
+package pod
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -22,10 +23,10 @@ import (
 // maxTerminations limits the terminations of a container in a response.
 const maxTerminations = 100
 
-// Pod implements [apiv1.States]. If several pods had the name, it returns the state of the newest, with
+// Pod implements [apiv1.PodSource]. If several pods had the name, it returns the state of the newest, with
 // the terminations of all.
 func (s *Source) Pod(ctx context.Context, q apiv1.PodRequest) (*apiv1.PodState, error) {
-	if err := s.check(ctx, q.Namespace); err != nil {
+	if err := s.Check(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
 	f, deadline := podFilter(q), time.Now().Add(q.Timeout)
@@ -96,7 +97,7 @@ func stateOf(lives []workload.Life) *apiv1.PodState {
 	l := &lives[len(lives)-1]
 	p := &apiv1.PodState{
 		Node: l.Pod.Node, Workload: l.Workload(l.Name), Labels: map[string]string{}, Phase: l.Pod.Phase,
-		Created: l.Created, Ended: l.End, EndReason: l.Reason, Requests: amounts(l.Pod.Spec.Requests), Limits: amounts(l.Pod.Spec.Limits),
+		Created: l.Created, Ended: l.End, EndReason: l.Reason, Requests: podlog.Amounts(l.Pod.Spec.Requests), Limits: podlog.Amounts(l.Pod.Spec.Limits),
 	}
 	if readiness := health.OfPod(l.Object); readiness != nil && l.End == 0 {
 		p.Ready = new(!readiness.Lacks())
@@ -121,7 +122,7 @@ func stateOf(lives []workload.Life) *apiv1.PodState {
 
 func containerOf(spec state.Container, status state.ContainerStatus) apiv1.Container {
 	c := apiv1.Container{
-		Name: spec.Name, Role: spec.Role, Image: spec.Image, Requests: amounts(spec.Requests), Limits: amounts(spec.Limits),
+		Name: spec.Name, Role: spec.Role, Image: spec.Image, Requests: podlog.Amounts(spec.Requests), Limits: podlog.Amounts(spec.Limits),
 		State: "waiting", Reason: status.Waiting, Ready: status.Ready, Restarts: int(status.Restarts),
 	}
 	switch {

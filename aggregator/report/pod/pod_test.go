@@ -1,4 +1,4 @@
-package workload
+package pod
 
 import (
 	"encoding/json"
@@ -9,19 +9,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog/podlogtest"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+const (
+	t0   = podlogtest.T0
+	hour = 3600
+)
+
+func sourceOf(f *podlogtest.Fleet) *Source { return &Source{Reader: f.Reader()} }
+
 func TestPod(t *testing.T) {
-	f := new(fakeFleet)
-	f.start(t0, "db-0", "StatefulSet/db", on("")).change(t0 + 5)
-	f.start(t0+5, "db-0", "StatefulSet/db", composite, limit("memory", 64), label("app", "db")).
-		crashes(t0+100).change(t0+150, limit("memory", 128)).crashes(t0+200).
-		change(t0+300, terminates(t0+299, "Error", "Failed"), func(o *state.Object) { o.Pod.Reason = "Evicted" }).change(t0 + 400)
-	f.start(t0+500, "db-0", "StatefulSet/db", on("node-2")).change(t0 + 600)
+	f := new(podlogtest.Fleet)
+	f.Start(t0, "db-0", "StatefulSet/db", podlogtest.On("")).Change(t0 + 5)
+	f.Start(t0+5, "db-0", "StatefulSet/db", podlogtest.Composite, podlogtest.Limit("memory", 64), podlogtest.Label("app", "db")).
+		Crashes(t0+100).Change(t0+150, podlogtest.Limit("memory", 128)).Crashes(t0+200).
+		Change(t0+300, podlogtest.Terminates(t0+299, "Error", "Failed"), func(o *state.Object) { o.Pod.Reason = "Evicted" }).Change(t0 + 400)
+	f.Start(t0+500, "db-0", "StatefulSet/db", podlogtest.On("node-2")).Change(t0 + 600)
 	for _, c := range []struct {
 		from, to int64
 		want     string
@@ -33,7 +41,7 @@ func TestPod(t *testing.T) {
 		{250, 700, "node-2 Running 600 Deleted: running, 0 restarts, limit 0, ends [299]"},
 		{601, 700, ""},
 	} {
-		p, err := f.source().Pod(t.Context(), apiv1.PodRequest{Namespace: "shop", Pod: "db-0", Sampled: []string{"node-1"}, From: t0 + c.from, To: t0 + c.to, Timeout: time.Hour})
+		p, err := sourceOf(f).Pod(t.Context(), apiv1.PodRequest{Namespace: "shop", Pod: "db-0", Sampled: []string{"node-1"}, From: t0 + c.from, To: t0 + c.to, Timeout: time.Hour})
 		got := ""
 		if p != nil {
 			app, ends := p.Containers[0], []int64{}
@@ -47,8 +55,8 @@ func TestPod(t *testing.T) {
 		}
 	}
 
-	f.missing = "node-2"
-	p, err := f.source().Pod(t.Context(), apiv1.PodRequest{Namespace: "shop", Pod: "db-0", From: t0 + 10, To: t0 + 20})
+	f.Missing = "node-2"
+	p, err := sourceOf(f).Pod(t.Context(), apiv1.PodRequest{Namespace: "shop", Pod: "db-0", From: t0 + 10, To: t0 + 20})
 	if err == nil || p.Requests.CPU != 2000 || p.Labels["app"] != "db" || p.Workload.Name != "db" {
 		t.Fatalf("with a missing node: got %+v, %v", p, err)
 	}
@@ -66,12 +74,12 @@ func TestUnwatchedStatesAreDescribed(t *testing.T) {
 }
 
 func TestSelectPods(t *testing.T) {
-	f := &fakeFleet{since: t0}
-	f.start(t0-hour, "cart", "ReplicaSet/cart-1 Deployment/cart", label("app", "cart"))
-	f.start(t0, "ended", "ReplicaSet/cart-0 Deployment/cart", label("app", "cart")).change(t0 + 200)
-	f.start(t0, "earlier", "", label("app", "cart")).change(t0 + 50)
-	f.start(t0, "relabeled", "", label("app", "old")).change(t0+50, label("app", "cart")).change(t0+200, label("app", "debug"))
-	f.start(t0, "shard", "", label("shard", "7"))
+	f := &podlogtest.Fleet{Since: t0}
+	f.Start(t0-hour, "cart", "ReplicaSet/cart-1 Deployment/cart", podlogtest.Label("app", "cart"))
+	f.Start(t0, "ended", "ReplicaSet/cart-0 Deployment/cart", podlogtest.Label("app", "cart")).Change(t0 + 200)
+	f.Start(t0, "earlier", "", podlogtest.Label("app", "cart")).Change(t0 + 50)
+	f.Start(t0, "relabeled", "", podlogtest.Label("app", "old")).Change(t0+50, podlogtest.Label("app", "cart")).Change(t0+200, podlogtest.Label("app", "debug"))
+	f.Start(t0, "shard", "", podlogtest.Label("shard", "7"))
 	for _, c := range []struct {
 		labels, workload string
 		from             int64
@@ -93,7 +101,7 @@ func TestSelectPods(t *testing.T) {
 		if c.workload != "" {
 			q.Workload = state.Owner{Kind: "deployment", Name: c.workload}
 		}
-		pods, _, err := f.source().SelectPods(t.Context(), q)
+		pods, _, err := sourceOf(f).SelectPods(t.Context(), q)
 		var names []string
 		for pod := range pods {
 			names = append(names, pod.Name)
@@ -102,7 +110,7 @@ func TestSelectPods(t *testing.T) {
 			t.Errorf("%+v: got %q, %v", c, names, err)
 		}
 	}
-	_, _, err := f.source().SelectPods(t.Context(), apiv1.PodRequest{PodSelector: apiv1.PodSelector{Labels: "app in cart"}})
+	_, _, err := sourceOf(f).SelectPods(t.Context(), apiv1.PodRequest{PodSelector: apiv1.PodSelector{Labels: "app in cart"}})
 	if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.Invalid || !strings.Contains(e.Message, "labelSelector") {
 		t.Errorf("an invalid selector: %v", err)
 	}

@@ -1,4 +1,6 @@
-package growth
+// Package onset finds in the history when a crash loop, a full volume or throttling began. That is the field since of
+// these problems.
+package onset
 
 import (
 	"cmp"
@@ -8,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/volume"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -31,6 +35,14 @@ const (
 	firstPointDelay = 2 * growth.Step
 )
 
+// A Source finds the starts of problems. It is safe for concurrent use.
+type Source struct {
+	// Policy decides whether a request is refused. Evaluator and Logs must apply the same policy.
+	Policy    query.Policy
+	Evaluator trend.Evaluator
+	Logs      Logs
+}
+
 // Onset returns when a crash loop, a full volume or throttling began, in Unix seconds and up to one step late. It returns 0
 // unless the last day shows the start and all time since. created is the creation of the problem's pod, or 0 for a volume.
 func (s *Source) Onset(ctx context.Context, p *problems.Problem, created int64, timeout time.Duration) (int64, error) {
@@ -42,12 +54,12 @@ func (s *Source) Onset(ctx context.Context, p *problems.Problem, created int64, 
 	if p.Type == problems.CrashLoop {
 		return s.loopOnset(ctx, p, created, timeout)
 	}
-	r := s.newReader(time.Now(), timeout)
+	r := trend.NewReader(s.Evaluator, time.Now(), timeout)
 	var points []growth.Point
-	for _, only := range r.points(ctx, onsetQuery(p), time.Unix(created, 0)) {
-		points = unbrokenUntil(only, r.at.Truncate(step).Unix())
+	for _, only := range r.Points(ctx, onsetQuery(p), time.Unix(created, 0)) {
+		points = unbrokenUntil(only, r.At.Truncate(trend.Step).Unix())
 	}
-	if _, err := r.finish(); err != nil || len(points) == 0 {
+	if _, err := r.Finish(); err != nil || len(points) == 0 {
 		return 0, err
 	}
 	return conditionStart(points, points[0].Time-created <= firstPointDelay), nil
@@ -62,7 +74,7 @@ func (s *Source) withinNamespace(ctx context.Context, namespace string) (context
 // loopOnset reads the log of the pod's node. PromQL would query all nodes of the namespace, because the series of
 // restarts have no node.
 func (s *Source) loopOnset(ctx context.Context, p *problems.Problem, created int64, timeout time.Duration) (int64, error) {
-	end := time.Now().Truncate(step).Unix()
+	end := time.Now().Truncate(trend.Step).Unix()
 	first := end - min((end-created)/growth.Step*growth.Step, growth.History)
 	if first >= end {
 		return 0, nil
@@ -114,14 +126,10 @@ func restartsOf(log *state.Log, container string, p period.Period) (points []gro
 
 // onsetQuery returns a query for one series, which is positive while a volume is full or a container is throttled, and else 0.
 func onsetQuery(p *problems.Problem) string {
-	of := model.Matchers{model.Equal(model.NamespaceLabel, p.Namespace)}
 	if p.Type == problems.VolumeFull {
-		of = of.With(model.Equal(claimLabel, p.Name), model.Equal(model.NodeLabel, p.Node))
-		isFull := func(available, capacity string) string {
-			return fmt.Sprintf("(1 - min(%s) / max(%s) >= bool %g)", of.Selector(available), of.Selector(capacity), problems.Full)
-		}
-		return fmt.Sprintf("%s > 0 or %s", isFull(claims.freeInodes, claims.inodes), isFull(claims.available, claims.capacity))
+		return volume.FullQuery(p.Namespace, p.Name, p.Node)
 	}
+	of := model.Matchers{model.Equal(model.NamespaceLabel, p.Namespace)}
 	of = of.With(model.Equal(model.PodLabel, p.Name), model.Equal(model.ContainerLabel, p.Container), model.Equal(model.NodeLabel, p.Node))
 	increase := func(metric string) string {
 		return fmt.Sprintf("sum(increase(%s[%ds]))", of.Selector(metric), problems.ThrottlingWindow)

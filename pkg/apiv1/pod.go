@@ -16,8 +16,8 @@ import (
 // applies to a long query, which may wait for others at the agent.
 const stateTimeout, longStateTimeout = 2 * time.Second, 30 * time.Second
 
-// States reports the recorded states of pods. It returns the same errors as a [query.Source].
-type States interface {
+// A PodSource reports the recorded states of pods. It returns the same errors as a [query.Source].
+type PodSource interface {
 	// Pod returns the state of the pod that q names, or nil if none is recorded for the period. If the
 	// state may be wrong or missing, it also returns an error.
 	Pod(ctx context.Context, q PodRequest) (*PodState, error)
@@ -121,12 +121,12 @@ func (h *handler) selectPods(ctx context.Context, a *response) (err error) {
 	if a.params.selector == (PodSelector{}) {
 		return nil
 	}
-	if h.cfg.States == nil {
+	if h.cfg.Pod == nil {
 		return query.Errorf(query.Invalid, "agents do not select pods by %q or %q; query an aggregator", "labelSelector", "workload")
 	}
 	began, s, q := time.Now(), new(selection), a.podRequest()
 	q.Timeout /= 2
-	if s.pods, s.coverage, err = h.cfg.States.SelectPods(ctx, q); err != nil {
+	if s.pods, s.coverage, err = h.cfg.Pod.SelectPods(ctx, q); err != nil {
 		return err
 	}
 	a.selection = s
@@ -167,7 +167,7 @@ func (s *selection) apply(r *query.Result) {
 // readState reads the state of a single pod. Its samples must have been read.
 func (h *handler) readState(ctx context.Context, a *response) {
 	name := workload.PodName{Namespace: a.request.Namespace, Name: a.request.Pod}
-	if name.Name == "" || h.cfg.States == nil || a.selection != nil && !a.selection.pods[name] {
+	if name.Name == "" || h.cfg.Pod == nil || a.selection != nil && !a.selection.pods[name] {
 		return
 	}
 	q := a.podRequest()
@@ -182,7 +182,7 @@ func (h *handler) readState(ctx context.Context, a *response) {
 		}
 	}
 	if len(q.Sampled) > 0 || a.params.unsampled {
-		a.state, a.stateErr = h.cfg.States.Pod(ctx, q)
+		a.state, a.stateErr = h.cfg.Pod.Pod(ctx, q)
 	}
 }
 

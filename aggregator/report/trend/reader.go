@@ -1,6 +1,6 @@
-// Package growth reports how full volumes are, which volumes and containers grow steadily, and when a problem began.
-// It reads them with PromQL, so its values are those of the built-in alerts.
-package growth
+// Package trend reads current values, and the points of the last day, with PromQL. The values are therefore the same as in
+// the built-in alerts. The packages growth, volume and problem/onset share it.
+package trend
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 )
 
-// step is the interval between the points from which growth is computed.
-const step = growth.Step * time.Second
+// Step is the interval between the points from which growth is computed.
+const Step = growth.Step * time.Second
 
 // An Evaluator runs PromQL. [promql.Evaluator] implements it.
 type Evaluator interface {
@@ -28,35 +28,27 @@ type Evaluator interface {
 	Range(ctx context.Context, text string, start, end time.Time, step time.Duration, opts promql.Options) (*promql.Result, error)
 }
 
-// A Source implements [apiv1.Trends]. It is safe for concurrent use.
-type Source struct {
-	// Policy decides whether a request is refused. Evaluator must apply the same policy.
-	Policy    query.Policy
-	Evaluator Evaluator
-	// Logs must apply it too.
-	Logs Logs
-	// Search may be nil.
-	Search *LeakSearch
+// A Reader runs the queries of one request. After the first error, it returns no series.
+type Reader struct {
+	// At is the time of the values, and Deadline the time at which all queries fail.
+	At, Deadline time.Time
+
+	evaluator Evaluator
+	covered   coverage.Union
+	err       error
 }
 
-// A reader runs the queries of one request. After the first error, it returns no series.
-type reader struct {
-	evaluator    Evaluator
-	at, deadline time.Time
-	covered      coverage.Union
-	err          error
+// NewReader returns a Reader whose queries end at a time, and share a timeout.
+func NewReader(evaluator Evaluator, at time.Time, timeout time.Duration) *Reader {
+	return &Reader{evaluator: evaluator, At: at, Deadline: time.Now().Add(timeout)}
 }
 
-func (s *Source) newReader(at time.Time, timeout time.Duration) *reader {
-	return &reader{evaluator: s.Evaluator, at: at, deadline: time.Now().Add(timeout)}
-}
-
-func (r *reader) options() promql.Options {
-	return promql.Options{Timeout: max(time.Until(r.deadline), time.Millisecond), MinShare: promql.AnyShare, NoMachines: true}
+func (r *Reader) options() promql.Options {
+	return promql.Options{Timeout: max(time.Until(r.Deadline), time.Millisecond), MinShare: promql.AnyShare, NoMachines: true}
 }
 
 // accept records the outcome of a query, and reports whether it has a result.
-func (r *reader) accept(result *promql.Result, err error) bool {
+func (r *Reader) accept(result *promql.Result, err error) bool {
 	if err != nil {
 		r.err = err
 		return false
@@ -65,19 +57,20 @@ func (r *reader) accept(result *promql.Result, err error) bool {
 	return true
 }
 
-// values returns the result of an instant query, by labels.
-func (r *reader) values(ctx context.Context, text string) map[labels.Labels]float64 {
+// Values returns the result of an instant query, by labels.
+func (r *Reader) Values(ctx context.Context, text string) map[labels.Labels]float64 {
 	if r.err != nil {
 		return nil
 	}
-	result, err := r.evaluator.Instant(ctx, text, r.at, r.options())
+	result, err := r.evaluator.Instant(ctx, text, r.At, r.options())
 	if !r.accept(result, err) {
 		return nil
 	}
-	return valuesOf(result)
+	return ValuesOf(result)
 }
 
-func valuesOf(result *promql.Result) map[labels.Labels]float64 {
+// ValuesOf returns the values of an instant vector, by labels.
+func ValuesOf(result *promql.Result) map[labels.Labels]float64 {
 	vector, _ := result.Value.(prom.Vector)
 	all := make(map[labels.Labels]float64, len(vector))
 	for _, sample := range vector {
@@ -86,14 +79,14 @@ func valuesOf(result *promql.Result) map[labels.Labels]float64 {
 	return all
 }
 
-// points returns the result of a range query that begins no earlier than a time, by labels.
-func (r *reader) points(ctx context.Context, text string, from time.Time) map[labels.Labels][]growth.Point {
-	end := r.at.Truncate(step)
-	start := end.Add(-min(end.Sub(from).Truncate(step), growth.History*time.Second))
+// Points returns the result of a range query that begins no earlier than a time, by labels.
+func (r *Reader) Points(ctx context.Context, text string, from time.Time) map[labels.Labels][]growth.Point {
+	end := r.At.Truncate(Step)
+	start := end.Add(-min(end.Sub(from).Truncate(Step), growth.History*time.Second))
 	if r.err != nil || !start.Before(end) {
 		return nil
 	}
-	result, err := r.evaluator.Range(ctx, text, start, end, step, r.options())
+	result, err := r.evaluator.Range(ctx, text, start, end, Step, r.options())
 	if !r.accept(result, err) {
 		return nil
 	}
@@ -107,8 +100,8 @@ func (r *reader) points(ctx context.Context, text string, from time.Time) map[la
 	return all
 }
 
-// finish returns the coverage of all queries, and their first error.
-func (r *reader) finish() (coverage.Coverage, error) {
+// Finish returns the coverage of all queries, and their first error.
+func (r *Reader) Finish() (coverage.Coverage, error) {
 	if _, shown := errors.AsType[*query.Error](r.err); r.err != nil && !shown {
 		return coverage.Coverage{}, query.Errorf(query.Unavailable, "%v", r.err)
 	}
@@ -122,8 +115,8 @@ func (r *reader) finish() (coverage.Coverage, error) {
 	return c, r.err
 }
 
-// ofPods returns the matchers for some pods. They also match a pod's name in the namespace of another.
-func ofPods(pods []workload.PodName) model.Matchers {
+// OfPods returns the matchers for some pods. They also match a pod's name in the namespace of another.
+func OfPods(pods []workload.PodName) model.Matchers {
 	var namespaces, names []string
 	for _, pod := range pods {
 		namespaces = append(namespaces, pod.Namespace)
@@ -132,11 +125,12 @@ func ofPods(pods []workload.PodName) model.Matchers {
 	return model.Matchers{model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(model.PodLabel, names...)}
 }
 
-// overStep returns the range selector of a metric for one step.
-func overStep(ms model.Matchers, metric string) string {
+// OverStep returns the range selector of a metric for one step.
+func OverStep(ms model.Matchers, metric string) string {
 	return fmt.Sprintf("%s[%ds]", ms.Selector(metric), growth.Step)
 }
 
-func podOf(l labels.Labels) workload.PodName {
+// PodOf returns the pod that a series describes.
+func PodOf(l labels.Labels) workload.PodName {
 	return workload.PodName{Namespace: l.Get(model.NamespaceLabel), Name: l.Get(model.PodLabel)}
 }

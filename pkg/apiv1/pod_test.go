@@ -55,7 +55,7 @@ func TestStates(t *testing.T) {
 	var all strings.Builder
 	for _, c := range []struct {
 		name, path string
-		states     States
+		states     PodSource
 		status     int
 	}{
 		{"containers without samples", "/shop/cart?unsampled=true&", known, 200},
@@ -76,7 +76,7 @@ func TestStates(t *testing.T) {
 		{"an agent", "?labelSelector=app&", nil, 400},
 	} {
 		w := httptest.NewRecorder()
-		New(Config{Resolution: 15 * time.Second, Timeout: time.Second, States: c.states}, complete(fleet(t))).
+		New(Config{Resolution: 15 * time.Second, Timeout: time.Second, Pod: c.states}, complete(fleet(t))).
 			ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/pod"+c.path+span, nil))
 		if w.Code != c.status {
 			t.Errorf("%s: status %d, want %d", c.name, w.Code, c.status)

@@ -1,4 +1,6 @@
-package growth
+// Package volume serves /api/v1/volume: how full the persistent volume claims and the file systems of nodes are, and
+// whether their usage grows steadily. Package pkg/report/growth judges the growth.
+package volume
 
 import (
 	"cmp"
@@ -9,11 +11,13 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // leastOfCapacity is the smallest rise of a volume's usage that counts, as a share of its capacity.
@@ -56,31 +60,38 @@ type volume struct {
 	inodes float64
 }
 
-// Volumes implements [apiv1.Trends].
+// A Source implements [apiv1.VolumeSource]. It is safe for concurrent use.
+type Source struct {
+	// Policy decides whether a request is refused. Evaluator must apply the same policy.
+	Policy    query.Policy
+	Evaluator trend.Evaluator
+}
+
+// Volumes implements [apiv1.VolumeSource].
 func (s *Source) Volumes(ctx context.Context, q apiv1.TrendRequest) (apiv1.VolumeList, coverage.Coverage, error) {
 	grant, err := s.Policy.Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: q.Namespace})
 	if err = cmp.Or(err, grant.Refusal); err != nil {
 		return apiv1.VolumeList{}, coverage.Coverage{}, err
 	}
-	r := s.newReader(q.At, q.Timeout)
-	all := r.selectVolumes(ctx, q)
+	r := trend.NewReader(s.Evaluator, q.At, q.Timeout)
+	all := selectVolumes(ctx, r, q)
 	slices.SortFunc(all, func(a, b *volume) int {
 		return cmp.Or(cmp.Compare(max(b.Used, b.InodesUsed), max(a.Used, a.InodesUsed)), labels.Compare(a.labels, b.labels))
 	})
 	listed := all[:min(len(all), q.Limit)]
-	r.addGrowth(ctx, claims, listed)
-	r.addGrowth(ctx, fileSystems, listed)
+	addGrowth(ctx, r, claims, listed)
+	addGrowth(ctx, r, fileSystems, listed)
 	list := apiv1.VolumeList{Volumes: []apiv1.Volume{}, Total: len(all)}
 	for _, v := range listed {
 		list.Volumes = append(list.Volumes, v.Volume)
 	}
-	covered, err := r.finish()
+	covered, err := r.Finish()
 	grant.Redact(&covered)
 	return list, covered, err
 }
 
 // selectVolumes returns the volumes of a request, without their growth.
-func (r *reader) selectVolumes(ctx context.Context, q apiv1.TrendRequest) []*volume {
+func selectVolumes(ctx context.Context, r *trend.Reader, q apiv1.TrendRequest) []*volume {
 	var of model.Matchers
 	if q.Namespace != "" {
 		of = of.With(model.Equal(model.NamespaceLabel, q.Namespace))
@@ -89,21 +100,21 @@ func (r *reader) selectVolumes(ctx context.Context, q apiv1.TrendRequest) []*vol
 		of = of.With(model.Equal(model.NodeLabel, q.Node))
 	}
 	if len(q.Pods) > 0 {
-		return r.claimsOfPods(ctx, q, of)
+		return claimsOfPods(ctx, r, q, of)
 	}
-	all := r.volumes(ctx, claims, of)
+	all := readVolumes(ctx, r, claims, of)
 	if q.Namespace == "" {
-		all = append(all, r.volumes(ctx, fileSystems, of)...)
+		all = append(all, readVolumes(ctx, r, fileSystems, of)...)
 	}
 	return all
 }
 
-func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of model.Matchers) []*volume {
-	mounts := ofPods(q.Pods).Selector("kube_pod_spec_volumes_persistentvolumeclaims_info")
+func claimsOfPods(ctx context.Context, r *trend.Reader, q apiv1.TrendRequest, of model.Matchers) []*volume {
+	mounts := trend.OfPods(q.Pods).Selector("kube_pod_spec_volumes_persistentvolumeclaims_info")
 	mounted := map[labels.Labels]bool{}
 	var namespaces, names []string
-	for l := range r.values(ctx, fmt.Sprintf("group by (namespace, pod, %s) (%s)", claimLabel, mounts)) {
-		if slices.Contains(q.Pods, podOf(l)) {
+	for l := range r.Values(ctx, fmt.Sprintf("group by (namespace, pod, %s) (%s)", claimLabel, mounts)) {
+		if slices.Contains(q.Pods, trend.PodOf(l)) {
 			mounted[l.MatchLabels(true, model.NamespaceLabel, claimLabel)] = true
 			namespaces, names = append(namespaces, l.Get(model.NamespaceLabel)), append(names, l.Get(claimLabel))
 		}
@@ -111,23 +122,23 @@ func (r *reader) claimsOfPods(ctx context.Context, q apiv1.TrendRequest, of mode
 	if len(mounted) == 0 {
 		return nil
 	}
-	all := r.volumes(ctx, claims, of.With(model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(claimLabel, names...)))
+	all := readVolumes(ctx, r, claims, of.With(model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(claimLabel, names...)))
 	return slices.DeleteFunc(all, func(v *volume) bool { return !mounted[v.labels] })
 }
 
-// volumes returns the current values of a family's volumes.
-func (r *reader) volumes(ctx context.Context, f *family, of model.Matchers) (all []*volume) {
+// readVolumes returns the current values of a family's volumes.
+func readVolumes(ctx context.Context, r *trend.Reader, f *family, of model.Matchers) (all []*volume) {
 	of = slices.Concat(of, f.always)
-	capacities := r.values(ctx, f.by("max", of.Selector(f.capacity)))
+	capacities := r.Values(ctx, f.by("max", of.Selector(f.capacity)))
 	if len(capacities) == 0 {
 		return nil
 	}
-	available := r.values(ctx, f.by("min", of.Selector(f.available)))
-	inodes := r.values(ctx, f.by("max", of.Selector(f.inodes)))
-	freeInodes := r.values(ctx, f.by("min", of.Selector(f.freeInodes)))
+	available := r.Values(ctx, f.by("min", of.Selector(f.available)))
+	inodes := r.Values(ctx, f.by("max", of.Selector(f.inodes)))
+	freeInodes := r.Values(ctx, f.by("min", of.Selector(f.freeInodes)))
 	var raw map[labels.Labels]float64
 	if f == claims { // A raw block volume has neither available nor used bytes.
-		raw = r.values(ctx, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
+		raw = r.Values(ctx, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
 	}
 	for l, capacity := range capacities {
 		free, known := available[l]
@@ -149,7 +160,7 @@ func (r *reader) volumes(ctx context.Context, f *family, of model.Matchers) (all
 func usedShare(free, total float64) float64 { return max(0, 1-free/total) }
 
 // addGrowth sets the growth of those volumes that belong to a family.
-func (r *reader) addGrowth(ctx context.Context, f *family, all []*volume) {
+func addGrowth(ctx context.Context, r *trend.Reader, f *family, all []*volume) {
 	all = slices.DeleteFunc(slices.Clone(all), func(v *volume) bool { return v.family != f })
 	if len(all) == 0 {
 		return
@@ -160,13 +171,13 @@ func (r *reader) addGrowth(ctx context.Context, f *family, all []*volume) {
 	}
 	of := f.always.With(model.AnyOf(f.owner, owners...), model.AnyOf(f.name, names...))
 	used := func(total, free string) map[labels.Labels][]growth.Point {
-		text := f.by("max", "max_over_time("+overStep(of, total)+")") + " - " + f.by("max", "max_over_time("+overStep(of, free)+")")
-		return r.points(ctx, text, r.at.Add(-growth.History*time.Second))
+		text := f.by("max", "max_over_time("+trend.OverStep(of, total)+")") + " - " + f.by("max", "max_over_time("+trend.OverStep(of, free)+")")
+		return r.Points(ctx, text, r.At.Add(-growth.History*time.Second))
 	}
 	space, inodes := used(f.capacity, f.available), used(f.inodes, f.freeInodes)
 	var everFree map[labels.Labels]float64
 	if slices.ContainsFunc(all, func(v *volume) bool { return v.InodesUsed == 1 }) {
-		everFree = r.values(ctx, f.by("max", "max_over_time("+of.Selector(f.freeInodes)+"[1d])"))
+		everFree = r.Values(ctx, f.by("max", "max_over_time("+of.Selector(f.freeInodes)+"[1d])"))
 	}
 	for _, v := range all {
 		v.Growth = growth.Find(space[v.labels], leastOfCapacity*float64(v.Capacity), float64(v.Capacity))
@@ -178,4 +189,13 @@ func (r *reader) addGrowth(ctx context.Context, f *family, all []*volume) {
 			v.InodeGrowth = growth.Find(inodes[v.labels], leastOfCapacity*v.inodes, v.inodes)
 		}
 	}
+}
+
+// FullQuery returns a query for one series, which is 1 while a claim on a node lacks space or inodes, and else 0.
+func FullQuery(namespace, claim, node string) string {
+	of := model.Matchers{model.Equal(model.NamespaceLabel, namespace), model.Equal(claimLabel, claim), model.Equal(model.NodeLabel, node)}
+	isFull := func(available, capacity string) string {
+		return fmt.Sprintf("(1 - min(%s) / max(%s) >= bool %g)", of.Selector(available), of.Selector(capacity), problems.Full)
+	}
+	return fmt.Sprintf("%s > 0 or %s", isFull(claims.freeInodes, claims.inodes), isFull(claims.available, claims.capacity))
 }

@@ -1,4 +1,4 @@
-package growth
+package onset
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -20,13 +21,13 @@ import (
 
 // A digitEvaluator returns one series, with a digit for each of the last steps. A space is a gap.
 type digitEvaluator struct {
-	Evaluator
+	trend.Evaluator
 	digits    string
 	unwatched []coverage.Absence
 }
 
 func (e *digitEvaluator) timeOf(i int) int64 {
-	return time.Now().Truncate(step).Unix() - int64(len(e.digits)-1-i)*growth.Step
+	return time.Now().Truncate(trend.Step).Unix() - int64(len(e.digits)-1-i)*growth.Step
 }
 
 func (e *digitEvaluator) Range(context.Context, string, time.Time, time.Time, time.Duration, promql.Options) (*promql.Result, error) {

@@ -1,4 +1,6 @@
-package workload
+// Package top serves /api/v1/top. It sends the operation of a ranking to the nodes, keeps its coverage, and adds the fields
+// readiness and statesError. Package pkg/report/top computes all other fields, on the nodes and in the merge.
+package top
 
 import (
 	"cmp"
@@ -8,6 +10,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/current"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/podlog"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -19,16 +23,23 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Rank implements [apiv1.Rankings].
+// A Source implements [apiv1.TopSource]. It is safe for concurrent use.
+type Source struct {
+	podlog.Reader
+	// Objects, if not nil, supplies the current readiness.
+	Objects current.Objects
+}
+
+// Rank implements [apiv1.TopSource].
 func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top.Ranking, *coverage.Coverage)) (err error) {
 	if q.Selector != (apiv1.PodSelector{}) {
 		q.Selection = &workload.Selection{Period: q.Period, Workload: q.Selector.Workload}
-		if q.Selection.Labels, err = parseSelector(q.Selector.Labels); err != nil {
+		if q.Selection.Labels, err = podlog.ParseSelector(q.Selector.Labels); err != nil {
 			return err
 		}
 	}
 	if q.NeedsStates() {
-		if err := s.check(ctx, q.Namespace); err != nil {
+		if err := s.Check(ctx, q.Namespace); err != nil {
 			return err
 		}
 	}
@@ -71,7 +82,7 @@ func (s *Source) rank(ctx context.Context, q apiv1.TopRequest, deadline time.Tim
 		}
 		covered.Unwatched = nil
 	}
-	if s.endsNow(q.To) {
+	if s.Objects != nil && current.EndsNow(q.To) {
 		s.addReadiness(ctx, &q, ranking)
 	}
 	respond(ranking, &covered)
@@ -102,7 +113,7 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			f.Where = f.Where.And(model.NodeLabel, []string{q.Node})
 		}
 		if q.Text == "" || q.NeedsStates() {
-			f = scheduled(f)
+			f = podlog.Scheduled(f)
 		}
 		if nodes == nil { // A quarter of the time is left for a second run.
 			*covered, err = s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
@@ -123,5 +134,15 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			*covered = all
 		}
 		return err
+	}
+}
+
+// addReadiness sets the readiness of the pods or workloads of a ranking.
+func (s *Source) addReadiness(ctx context.Context, q *apiv1.TopRequest, ranking *top.Ranking) {
+	switch q.Of {
+	case top.Workloads:
+		ranking.Readiness = current.WorkloadReadiness(ctx, s.Objects, q.Namespace, ranking.Objects())
+	case top.Pods:
+		ranking.Readiness = current.PodReadiness(ctx, s.Objects, q.Namespace, ranking.Objects(), ranking.Nodes())
 	}
 }

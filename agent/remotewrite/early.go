@@ -10,8 +10,8 @@ import (
 	"os"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // earlyEntrySize is the size of a series in the file: its hash and a time, in 8 bytes each.
@@ -34,8 +34,8 @@ type earlySamples struct {
 
 	loaded    bool
 	delivered lastSent
-	until     int64                     // the newest time in delivered
-	pending   map[model.PodRef]lastSent // by group; nil except during an early batch
+	until     int64                          // the newest time in delivered
+	pending   map[remotewrite.Group]lastSent // by group; nil except during an early batch
 }
 
 // prepare must precede the reading of a range that begins at from, in Unix seconds.
@@ -63,12 +63,12 @@ func pointsFrom(points []aggregate.Point, start int64) []aggregate.Point {
 	return points
 }
 
-func (e *earlySamples) begin() { e.pending = map[model.PodRef]lastSent{} }
+func (e *earlySamples) begin() { e.pending = map[remotewrite.Group]lastSent{} }
 
 func (e *earlySamples) inBatch() bool { return e.pending != nil }
 
 // note records that a request has a series up to a time, in Unix milliseconds.
-func (e *earlySamples) note(group model.PodRef, series uint64, last int64) {
+func (e *earlySamples) note(group remotewrite.Group, series uint64, last int64) {
 	if !e.inBatch() {
 		return
 	}
@@ -79,8 +79,8 @@ func (e *earlySamples) note(group model.PodRef, series uint64, last int64) {
 }
 
 // end ends an early batch, and saves what the store has of it.
-func (e *earlySamples) end(delivered func(group model.PodRef) bool) {
-	maps.DeleteFunc(e.pending, func(group model.PodRef, _ lastSent) bool { return !delivered(group) })
+func (e *earlySamples) end(delivered func(group remotewrite.Group) bool) {
+	maps.DeleteFunc(e.pending, func(group remotewrite.Group, _ lastSent) bool { return !delivered(group) })
 	for _, group := range e.pending {
 		for series, last := range group {
 			e.add(series, last)

@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // Flush sends all stored samples, including the last minutes of scraped and cAdvisor's series, which Run holds back.
@@ -24,13 +25,13 @@ func (f *sourceFeed) BeginEarly() (to int64) {
 }
 
 // EndEarly implements [remotewrite.LaggingFeed].
-func (f *sourceFeed) EndEarly(delivered func(group model.PodRef) bool) {
+func (f *sourceFeed) EndEarly(delivered func(group remotewrite.Group) bool) {
 	f.early.end(delivered)
 	f.running = runningPods{}
 }
 
 // EndEarly also drops the shards of a batch that has failed, because its period is not complete.
-func (f *scrapedFeed) EndEarly(delivered func(group model.PodRef) bool) {
+func (f *scrapedFeed) EndEarly(delivered func(group remotewrite.Group) bool) {
 	f.sourceFeed.EndEarly(delivered)
 	f.shards = nil
 }

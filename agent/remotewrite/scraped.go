@@ -9,7 +9,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -19,7 +18,7 @@ import (
 const scrapedShards = 64
 
 // A scrapedFeed is the [remotewrite.Feed] of scraped series. They may have thousands of names, or all the same one, so its groups
-// are shards by a hash of the labels. Each has its number in PodRef.Name.
+// are shards by a hash of the labels. Stored marks name them by their numbers, in two digits.
 type scrapedFeed struct {
 	*sourceFeed
 
@@ -41,7 +40,7 @@ type scrapedSeries struct {
 func newScrapedFeed(a Agent, external map[string]string, early *earlySamples) *scrapedFeed {
 	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, nil, early)}
 	for i := range scrapedShards {
-		f.metrics = append(f.metrics, model.PodRef{Name: fmt.Sprintf("%02d", i)})
+		f.metrics = append(f.metrics, remotewrite.Group{Name: fmt.Sprintf("%02d", i)})
 	}
 	return f
 }
@@ -55,7 +54,7 @@ func (f *scrapedFeed) First(ctx context.Context, from, to int64) (int64, error) 
 	return max(from, c.Enabled.Bounds().From-f.lag()), err
 }
 
-func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group model.PodRef, from, to int64) error {
+func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group remotewrite.Group, from, to int64) error {
 	var err error
 	if wanted := (period.Period{From: from, To: to + 1}); f.shards == nil || f.loaded != wanted || f.partial {
 		f.shards, err = f.load(ctx, wanted)

@@ -59,9 +59,9 @@ func (m *seriesBuilder) withLookback(from int64, read func(from int64) error) er
 	return read(from)
 }
 
-// Groups prepares Add for the slots from from to to. It returns the node, which is the zero PodRef,
-// and the pods that may have samples or end in these slots. Each name is returned once, without a UID.
-func (m *seriesBuilder) Groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
+// Groups prepares Add for the slots from from to to. It returns the node, which is the zero Group,
+// and the pods that may have samples or end in these slots. Pods of the same name share a group.
+func (m *seriesBuilder) Groups(ctx context.Context, from, to int64) ([]remotewrite.Group, error) {
 	var pods []model.PodRef
 	err := m.withLookback(from, func(from int64) error {
 		var podsErr, ticksErr error
@@ -69,16 +69,17 @@ func (m *seriesBuilder) Groups(ctx context.Context, from, to int64) ([]model.Pod
 		m.ticks, ticksErr = m.readTimeline(ctx, from, to)
 		return cmp.Or(podsErr, ticksErr)
 	})
-	all := append([]model.PodRef{{}}, pods...)
-	for i := range all {
-		all[i].UID = ""
+	groups := make([]remotewrite.Group, 1, len(pods)+1)
+	for _, pod := range pods {
+		groups = append(groups, remotewrite.Group{Namespace: pod.Namespace, Name: pod.Name})
 	}
-	return slices.Compact(all), err
+	return slices.Compact(groups), err
 }
 
 // Add adds the samples and stale markers of a pod, or of the node, in some of the slots that Groups
 // was last called with. If it returns an error, it has still added the samples that it could read.
-func (m *seriesBuilder) Add(ctx context.Context, r *remotewrite.Request, pod model.PodRef, from, to int64) error {
+func (m *seriesBuilder) Add(ctx context.Context, r *remotewrite.Request, group remotewrite.Group, from, to int64) error {
+	pod := model.PodRef{Namespace: group.Namespace, Name: group.Name}
 	err := m.withLookback(from, func(from int64) error { return m.read(ctx, pod, from, to) })
 	for i := range m.entities {
 		m.encoders[kindOf(pod, m.entities[i].Name)].addSeries(r, pod, &m.entities[i], m.ticksUntil(to), from)

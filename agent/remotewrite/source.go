@@ -9,7 +9,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
@@ -18,13 +17,13 @@ import (
 const maxAhead = 600
 
 // A sourceFeed is the [remotewrite.Feed] of one source's labelled series. Its groups are the source's metrics,
-// each with its name in PodRef.Name.
+// each with its name in Group.Name.
 type sourceFeed struct {
 	reader   labelled.Reader
 	source   labelled.Source
 	target   exposition.Target
 	external map[string]string
-	metrics  []model.PodRef
+	metrics  []remotewrite.Group
 
 	interval int64 // seconds
 	// since is the time from which Newest looks for readings. It begins at the sender's start: after a
@@ -48,11 +47,11 @@ func newSourceFeed(source labelled.Source, a Agent, external map[string]string, 
 	for _, family := range labelled.Families() {
 		if family.Source == source {
 			for _, name := range family.Metrics() {
-				f.metrics = append(f.metrics, model.PodRef{Name: name})
+				f.metrics = append(f.metrics, remotewrite.Group{Name: name})
 			}
 		}
 	}
-	slices.SortFunc(f.metrics, model.PodRef.Compare)
+	slices.SortFunc(f.metrics, remotewrite.Group.Compare)
 	return f
 }
 
@@ -100,12 +99,12 @@ func (f *sourceFeed) First(ctx context.Context, from, to int64) (int64, error) {
 }
 
 // Groups returns the source's metrics or shards.
-func (f *sourceFeed) Groups(_ context.Context, from, _ int64) ([]model.PodRef, error) {
+func (f *sourceFeed) Groups(_ context.Context, from, _ int64) ([]remotewrite.Group, error) {
 	f.early.prepare(from)
 	return slices.Clone(f.metrics), nil
 }
 
-func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric model.PodRef, from, to int64) error {
+func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric remotewrite.Group, from, to int64) error {
 	described := labelled.FamilyOf(metric.Name)
 	meta := remotewrite.Metadata{Type: metricType(described.Type), Help: described.Help}
 	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}

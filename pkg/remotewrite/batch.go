@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 const (
@@ -37,21 +35,20 @@ func (l *sizeLimit) reduce(size int) {
 	l.reduced, l.until = min(l.bytes(), size/2), time.Now().Add(reducedFor)
 }
 
-// A part is the samples of some pods in the slots from from to to. The zero PodRef is the node.
-// Other feeds have other groups, such as metrics, in place of pods.
+// A part is the samples of some groups in the slots from from to to.
 type part struct {
-	pods     []model.PodRef
+	groups   []Group
 	from, to int64
 }
 
-// split halves a part by pods or, if it has one pod, by time. It returns nil for one slot of
-// one pod.
+// split halves a part by groups or, if it has one group, by time. It returns nil for one slot of
+// one group.
 func (p part) split(slot int64) []part {
-	if half := len(p.pods) / 2; half > 0 {
-		return []part{{p.pods[:half], p.from, p.to}, {p.pods[half:], p.from, p.to}}
+	if half := len(p.groups) / 2; half > 0 {
+		return []part{{p.groups[:half], p.from, p.to}, {p.groups[half:], p.from, p.to}}
 	}
 	if middle := (p.from + p.to) / 2; p.to-p.from >= slot {
-		return []part{{p.pods, p.from, middle}, {p.pods, middle + 1, p.to}}
+		return []part{{p.groups, p.from, middle}, {p.groups, middle + 1, p.to}}
 	}
 	return nil
 }
@@ -66,12 +63,12 @@ type batch struct {
 func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	all := part{from: s.mark.Sent + 1, to: s.mark.To}
 	readFailures := s.readFailures
-	all.pods, err = s.feed.Groups(ctx, all.from, all.to)
+	all.groups, err = s.feed.Groups(ctx, all.from, all.to)
 	if err := s.checkRead(ctx, err); err != nil {
 		return 0, err
 	}
 	if after := s.mark.After; after != nil {
-		all.pods = slices.DeleteFunc(all.pods, func(pod model.PodRef) bool { return pod.Compare(*after) <= 0 })
+		all.groups = slices.DeleteFunc(all.groups, func(g Group) bool { return g.Compare(*after) <= 0 })
 	}
 	var b batch
 	if err := s.sendPart(ctx, all, &b); err != nil {
@@ -92,25 +89,25 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 
 // sendPart sends a part in as many requests as its size needs.
 func (s *Sender) sendPart(ctx context.Context, p part, b *batch) error {
-	for len(p.pods) > 0 {
+	for len(p.groups) > 0 {
 		s.request.reset(s.version)
 		n := 0
-		for ; n < len(p.pods) && (s.request.samples == 0 || s.request.Size() < s.size.bytes()); n++ {
-			if err := s.checkRead(ctx, s.feed.Add(ctx, &s.request, p.pods[n], p.from, p.to)); err != nil {
+		for ; n < len(p.groups) && (s.request.samples == 0 || s.request.Size() < s.size.bytes()); n++ {
+			if err := s.checkRead(ctx, s.feed.Add(ctx, &s.request, p.groups[n], p.from, p.to)); err != nil {
 				return err
 			}
 		}
 		if s.request.samples == 0 {
 			break
 		}
-		if err := s.flush(ctx, part{p.pods[:n], p.from, p.to}, b); err != nil {
+		if err := s.flush(ctx, part{p.groups[:n], p.from, p.to}, b); err != nil {
 			return err
 		}
-		if p.to == s.mark.To { // otherwise the pod has later slots to send
-			s.mark.After = &p.pods[n-1]
+		if p.to == s.mark.To { // otherwise the group has later slots to send
+			s.mark.After = &p.groups[n-1]
 		}
-		p.pods = p.pods[n:]
-		if len(p.pods) > 0 {
+		p.groups = p.groups[n:]
+		if len(p.groups) > 0 {
 			s.save()
 		}
 	}
@@ -150,7 +147,7 @@ func (s *Sender) flush(ctx context.Context, p part, b *batch) error {
 // sendHalves sends the halves of the request, which was too large.
 func (s *Sender) sendHalves(ctx context.Context, halves []part, b *batch) error {
 	s.metrics.failures.Inc()
-	if halves[0].to == halves[1].to { // the limit only decides how many pods share a request
+	if halves[0].to == halves[1].to { // the limit only decides how many groups share a request
 		s.size.reduce(s.request.Size())
 	}
 	if err := s.sendPart(ctx, halves[0], b); err != nil {

@@ -20,6 +20,7 @@
 //	pace.go     the rate of a backfill
 //	batch.go    splitting slots into requests
 //	feed.go     what a sender reads
+//	group.go    the units into which a feed divides its series
 //	labels.go   external labels
 //	request.go  the message, in both versions of the protocol
 //	store.go    the HTTP client, with client_golang's protocol, retries and backoff

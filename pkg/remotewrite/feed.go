@@ -3,8 +3,6 @@ package remotewrite
 import (
 	"context"
 	"errors"
-
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // ErrNotYet is wrapped by an error of a [Feed] whose samples will be complete later. The sender discards the
@@ -23,8 +21,8 @@ type Feed interface {
 	First(ctx context.Context, from, to int64) (int64, error)
 	// Groups prepares Add for a range, and returns the sorted groups into which its series divide.
 	// A request holds whole groups. The range need not end at a slot. The caller may modify the result.
-	Groups(ctx context.Context, from, to int64) ([]model.PodRef, error)
+	Groups(ctx context.Context, from, to int64) ([]Group, error)
 	// Add adds the samples and stale markers of a group, in the range of Groups or a part of it. If it
 	// returns an error, it has still added those that it could read.
-	Add(ctx context.Context, r *Request, group model.PodRef, from, to int64) error
+	Add(ctx context.Context, r *Request, group Group, from, to int64) error
 }

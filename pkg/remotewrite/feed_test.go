@@ -63,7 +63,7 @@ func newNode(t *testing.T, ago time.Duration) *node {
 	return &node{t: t, oldest: oldest, newest: oldest - slotSeconds, want: remotewritetest.Points{}}
 }
 
-var testPods = []model.PodRef{{Name: "auth"}, {Name: "cart"}, {Name: "pay"}}
+var testPods = []Group{{Name: "auth"}, {Name: "cart"}, {Name: "pay"}}
 
 const seriesPerPod = 20
 
@@ -119,11 +119,11 @@ func (n *node) Newest(context.Context) (slot int64, ok bool, err error) {
 
 func (n *node) First(_ context.Context, _, to int64) (int64, error) { return min(n.oldest, to+1), nil }
 
-func (n *node) Groups(context.Context, int64, int64) ([]model.PodRef, error) {
+func (n *node) Groups(context.Context, int64, int64) ([]Group, error) {
 	return slices.Clone(testPods), n.failure("")
 }
 
-func (n *node) Add(_ context.Context, r *Request, pod model.PodRef, from, to int64) error {
+func (n *node) Add(_ context.Context, r *Request, pod Group, from, to int64) error {
 	first := max(n.oldest, (from+slotSeconds-1)/slotSeconds*slotSeconds)
 	for i := range seriesPerPod {
 		var samples []byte

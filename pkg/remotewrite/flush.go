@@ -6,8 +6,6 @@ import (
 	"errors"
 	"sync"
 	"time"
-
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // flushWait limits the end of a flush whose context is done. It exceeds shutdownGrace.
@@ -20,7 +18,7 @@ type LaggingFeed interface {
 	// BeginEarly starts such a batch, and returns a time that none of the samples exceeds.
 	BeginEarly() (to int64)
 	// EndEarly ends the batch. delivered reports whether the store has responded to all samples of a group.
-	EndEarly(delivered func(group model.PodRef) bool)
+	EndEarly(delivered func(group Group) bool)
 }
 
 // Flush sends all that the sender and its followers have, at once and without the limit of the rate. It is for a process
@@ -95,7 +93,7 @@ func (s *Sender) sendEarly(ctx context.Context, feed LaggingFeed) error {
 	after := s.mark.After
 	s.mark = mark
 	s.early = false
-	feed.EndEarly(func(group model.PodRef) bool {
+	feed.EndEarly(func(group Group) bool {
 		isBeforeFailure := after != nil && group.Compare(*after) <= 0
 		return err == nil || isBeforeFailure
 	})

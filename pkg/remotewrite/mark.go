@@ -5,8 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
-
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A Mark is the position up to which the store has received samples.
@@ -18,8 +16,8 @@ type Mark struct {
 	Sent int64 `json:"sent"`
 	// To, if it is after Sent, is the last slot of the batch in progress. Of that batch, the store
 	// has received all groups up to After, or nothing if After is nil.
-	To    int64         `json:"to,omitempty"`
-	After *model.PodRef `json:"after,omitempty"`
+	To    int64  `json:"to,omitempty"`
+	After *Group `json:"after,omitempty"`
 }
 
 // Marks stores the mark of one [Sender]. Its methods must return within a few seconds.

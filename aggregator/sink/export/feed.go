@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -32,7 +31,7 @@ const (
 	teamsTime, teamTime = 20 * time.Second, 5 * time.Second
 )
 
-// A feed implements [remotewrite.Feed]. A group is one shard of one part of the plan; see [groupOf]. One more
+// A feed implements [remotewrite.Feed]. A group is one shard of one part of the plan. One more
 // part follows the plan's, with the series about the export itself.
 type feed struct {
 	cfg      *Config
@@ -101,7 +100,7 @@ func (f *feed) First(_ context.Context, from, to int64) (int64, error) {
 }
 
 // Groups keeps the plan while the sender repeats a batch, so that the groups keep their meaning.
-func (f *feed) Groups(_ context.Context, from, to int64) ([]model.PodRef, error) {
+func (f *feed) Groups(_ context.Context, from, to int64) ([]remotewrite.Group, error) {
 	at := minutesIn(from, to)
 	if at.last < at.first {
 		return nil, nil
@@ -113,36 +112,26 @@ func (f *feed) Groups(_ context.Context, from, to int64) ([]model.PodRef, error)
 		f.teamsTook = 0
 		f.failedRules = map[string]string{}
 	}
-	groups := make([]model.PodRef, 0, len(f.plan.parts)*shards+1)
+	groups := make([]remotewrite.Group, 0, len(f.plan.parts)*shards+1)
 	for part := range f.plan.parts {
 		for shard := range shards {
-			groups = append(groups, groupOf(part, shard))
+			groups = append(groups, remotewrite.Group{Part: part, Shard: shard})
 		}
 	}
-	return append(groups, groupOf(len(f.plan.parts), 0)), nil
+	return append(groups, remotewrite.Group{Part: len(f.plan.parts)}), nil
 }
 
-// groupOf returns the name of a group, which sorts like its arguments.
-func groupOf(part, shard int) model.PodRef {
-	return model.PodRef{Name: fmt.Sprintf("%09d", part*shards+shard)}
-}
-
-func (f *feed) Add(ctx context.Context, r *remotewrite.Request, group model.PodRef, from, to int64) error {
-	n, err := strconv.Atoi(group.Name)
-	if err != nil {
-		return err
-	}
-	part, shard := n/shards, n%shards
+func (f *feed) Add(ctx context.Context, r *remotewrite.Request, group remotewrite.Group, from, to int64) error {
 	at := minutesIn(from, to)
-	if part == len(f.plan.parts) {
+	if group.Part == len(f.plan.parts) {
 		f.addOwn(r, at)
 		f.finish()
 		return nil
 	}
-	if err := f.load(ctx, part); err != nil {
+	if err := f.load(ctx, group.Part); err != nil {
 		return err
 	}
-	for _, s := range f.content.shards[shard] {
+	for _, s := range f.content.shards[group.Shard] {
 		f.add(r, s.within(at))
 	}
 	return nil

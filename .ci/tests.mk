@@ -63,9 +63,10 @@ compile:
 BUSY_TEST  := $(TEST) -p 4 -parallel 4
 # Most short tests have a small heap and much garbage. They take about a quarter less time if it is collected less often.
 SHORT_TEST := GOGC=400 $(BUSY_TEST) -short
-# These tests of e2e/simulated follow samples, states, scraped series and alerts from a node to a client.
+# These tests of e2e/simulated follow samples, states, scraped series and alerts from a node to a client, a store
+# or an autoscaler.
 MAIN_JOB   := TestAnswersAreTrue TestHistoryOutlivesItsNode TestStatesOutliveAggregatorsDisksAndNodes \
-	TestScrapedSeriesOutliveTheirNode TestBuiltinAlertsAndProblems
+	TestScrapedSeriesOutliveTheirNode TestBuiltinAlertsAndProblems TestExportOfDeadNode TestCustomMetrics
 test: compile ## run the short tests of all packages, but only the main ones of e2e/simulated
 	@$(SHORT_TEST) $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
 		$(SHORT_TEST) -run '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated && exit $$status

@@ -71,3 +71,31 @@ func TestClaimOfOtherContent(t *testing.T) {
 		t.Errorf("a later format was overwritten (%v)", err)
 	}
 }
+
+// The holder must stop before another process takes over, so that two never send at once.
+func TestClaimWithoutRenewal(t *testing.T) {
+	for name, c := range map[string]struct {
+		after               time.Duration
+		wantHeld, wantTaken bool
+	}{
+		"a renewal is missed": {after: 2 * renewEvery, wantHeld: true},
+		"the holder stops":    {after: holdFor},
+		"the other waits":     {after: takeAfter - time.Second},
+		"the other takes it":  {after: takeAfter, wantTaken: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := new(sharedstate.Memory)
+				holder := newClaim(store, "a")
+				restarted := newClaim(store, "a")
+				mustTake(t, holder, true)
+				mustTake(t, restarted, false)
+				time.Sleep(c.after)
+				mustTake(t, restarted, c.wantTaken)
+				if holder.isHeld() != c.wantHeld {
+					t.Errorf("the first process holds the claim: %t, want %t", holder.isHeld(), c.wantHeld)
+				}
+			})
+		})
+	}
+}

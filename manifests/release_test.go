@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"bufio"
 	"encoding/json"
 	"maps"
 	"os"
@@ -94,6 +95,7 @@ func TestBuiltFiles_Release(t *testing.T) {
 			}
 		}
 	})
+	t.Run("demo", r.demo)
 	t.Run("images", r.images)
 	t.Run("chart", r.chart)
 	t.Run("lists of components", func(t *testing.T) {
@@ -129,6 +131,43 @@ func ls(t *testing.T, dir string) (names []string) {
 		names = append(names, e.Name())
 	}
 	return names
+}
+
+// demo starts the demo without the repository, and stops it once it is ready.
+func (r release) demo(t *testing.T) {
+	r = release{t, r.dist, t.TempDir(), r.version}
+	r.run("tar", "-xzf", r.file("rollcall-fleet-"+r.version+"-linux-"+runtime.GOARCH+".tar.gz"))
+	// No other test uses this loopback network. --for ends a hang.
+	cmd := exec.CommandContext(t.Context(), "./rollcall-fleet", "--story", "--for=10m", "--data="+t.TempDir(),
+		"--network=127.251.0.0/16", "--listen=127.251.255.1:8000", "--admin=127.251.255.1:8090")
+	cmd.Dir = r.empty
+	cmd.Stderr = t.Output()
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	const ready = "Ctrl-C stops the fleet"
+	var out strings.Builder
+	for lines := bufio.NewScanner(stdout); lines.Scan(); {
+		out.WriteString(lines.Text() + "\n")
+		if !strings.Contains(lines.Text(), ready) {
+			continue
+		}
+		if err := cmd.Process.Signal(os.Interrupt); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := cmd.Wait(); err != nil {
+		t.Error(err)
+	}
+	for _, want := range []string{"rollcall-fleet " + r.version + ":", ready} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the demo has not printed %q:\n%s", want, &out)
+		}
+	}
 }
 
 // images runs both.

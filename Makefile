@@ -2,7 +2,7 @@
 # .ci/tests.mk, and CONTRIBUTING.md describes them.
 
 GO      ?= go
-# Building, vetting and testing share these flags, so that each package is compiled only once.
+# make build and .ci/run share these flags, so that each package is compiled only once.
 # -trimpath: the same binary wherever it is built.
 # -buildvcs=false: VERSION has the commit, and git fails in another user's checkout.
 # nomsgpack: leaves out gin's MessagePack, 6 MB of code that nothing uses.
@@ -17,6 +17,9 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # The compiler takes a tenth less time if it collects garbage less often.
 COMPILE := GOGC=400 $(GO)
 GOBUILD := $(COMPILE) build -ldflags '$(LDFLAGS)'
+# A newcomer's first targets, demo, try and test, compile a fifth faster without inlining. The standard library
+# keeps it, because the demo would otherwise start much more slowly. .ci/run empties this, to test the code that ships.
+NO_INLINING ?= -gcflags='all=-dwarf=false -l' -gcflags=std=-dwarf=false
 
 # Flags of make bench. See go run ./e2e/bench --help.
 BENCH_FLAGS   ?=
@@ -60,13 +63,13 @@ build: ## build the programs into bin/
 	$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet
 
 demo: ## run a simulated cluster with a day of history and incidents, until Ctrl-C
-	@$(GOBUILD) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
-	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
+	@$(GOBUILD) $(NO_INLINING) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
+	@$(GOBUILD) $(NO_INLINING) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
 	bin/rollcall-fleet --story
 
 try: ## try Rollcall on the cluster of your kubeconfig without installing it, until Ctrl-C; TRY=--help
-	@$(GOBUILD) -v -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall 2>&1 | $(PROGRESS)
-	@$(GOBUILD) -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall # fails if the first one did
+	@$(GOBUILD) $(NO_INLINING) -v -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall 2>&1 | $(PROGRESS)
+	@$(GOBUILD) $(NO_INLINING) -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall # fails if the first one did
 	bin/kubectl-rollcall try $(TRY)
 
 cluster: ## run a real Kubernetes cluster with Rollcall on this machine, as root, until Ctrl-C; CLUSTER=--help

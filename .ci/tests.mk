@@ -57,7 +57,7 @@ lint-page: ### check the format, style and types of the page's JavaScript; needs
 
 # As go build does, but without linking programs that nobody runs.
 compile:
-	@$(COMPILE) list -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
+	@$(COMPILE) list $(NO_INLINING) -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
 
 # Many tests wait, so more run at a time than there are cores.
 BUSY_TEST  := $(TEST) -p 4 -parallel 4
@@ -68,8 +68,8 @@ SHORT_TEST := GOGC=400 $(BUSY_TEST) -short
 MAIN_JOB   := TestAnswersAreTrue TestHistoryOutlivesItsNode TestStatesOutliveAggregatorsDisksAndNodes \
 	TestScrapedSeriesOutliveTheirNode TestBuiltinAlertsAndProblems TestExportOfDeadNode TestCustomMetrics
 test: compile ## run the short tests of all packages, but only the main ones of e2e/simulated
-	@$(SHORT_TEST) $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
-		$(SHORT_TEST) -run '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated && exit $$status
+	@$(SHORT_TEST) $(NO_INLINING) $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
+		$(SHORT_TEST) $(NO_INLINING) -run '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated && exit $$status
 
 test-simulated: ### run the other short tests of e2e/simulated
 	$(SHORT_TEST) -skip '^$(call any_of,$(MAIN_JOB))$$' ./e2e/simulated

@@ -68,7 +68,7 @@ func TestPatience(t *testing.T) {
 func TestLacksOfResult(t *testing.T) {
 	deadNode := coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "a", Outcome: coverage.Dead}}}
 	sampleGap := coverage.Coverage{Gaps: []coverage.Missing{{Node: "a", Outcome: coverage.NoSamples}}}
-	sourceOff := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "host", To: 60, Why: coverage.WhySourceOff}}}
+	sourceOff := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "host", To: 60, Off: true, Why: "the source was off"}}}
 	unscraped := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "scrape", To: 60, Why: "the agent was down"}}}
 	for name, c := range map[string]struct {
 		result         promql.Result

@@ -56,7 +56,7 @@ func (w *wiring) reports(source *fleet.Scoped) http.Handler {
 	}
 	return apiv1.New(apiv1.Config{
 		Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: w.kube.Allocatable,
-		Retention: w.inventory.Retention, HistoryStart: w.fleet.HistoryStart,
+		Retention: w.inventory.Retention, HistoryStart: w.inventory.HistoryStart,
 
 		Capacity:  &capacity.Source{Fleet: source, Memory: w.fanout.Memory()},
 		Event:     event.Source{Fleet: source},

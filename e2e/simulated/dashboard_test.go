@@ -137,9 +137,15 @@ func TestDashboardLate(t *testing.T) {
 			}
 			p.sum(viewer.CPU, 75, "75:200 90:200 105:200 120:200 135:200 150:200 165:200")
 		}),
-		"agent slower than is waited for": browse(func(p *page, _ []*entity) {
+		"agent slower than a page waits for": browse(func(p *page, _ []*entity) {
 			p.failed["cart-0"], p.failed["node-1"] = true, true
 			p.node().delay.Store(int64(3 * time.Second))
+			p.until(182)
+			p.shows("cart-0", viewer.CPU, 60, "60:100 75:100 90:100 105:100 120:100 135:100 150:100 165:100")
+		}),
+		"agent slower than is waited for": browse(func(p *page, _ []*entity) {
+			p.failed["cart-0"], p.failed["node-1"] = true, true
+			p.node().delay.Store(int64(20 * time.Second))
 			p.until(182)
 			p.shows("cart-0", viewer.CPU, 60, "60:100 75:100")
 			p.shows("cart-1", viewer.CPU, 60, "60:100 75:100 90:100 105:100 120:100 135:100 150:100 165:100")

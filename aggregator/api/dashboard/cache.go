@@ -24,7 +24,7 @@ const (
 	holdTimes     = 2
 	// fetchTimeout bounds a fetch. A fetch outlives the requests that wait for it, so that
 	// the next request finds its result. Each agent has its own, shorter timeout.
-	fetchTimeout = 5 * time.Second
+	fetchTimeout = 15 * time.Second
 	// fetchPage is the longest period of one request to an agent. A day of a full node's
 	// pods would exceed the size limit of a response.
 	fetchPage = 2 * time.Hour

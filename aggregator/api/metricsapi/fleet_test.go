@@ -91,6 +91,8 @@ func (f apiPods) All(namespace string) iter.Seq[*pods.Pod] {
 }
 
 // Do implements [snapshot.Fanout].
+func (*fleet) Responded(string) {}
+
 func (f *fleet) Do(ctx context.Context, nodes []string, _ time.Duration, ask fanout.RequestFunc) []fanout.Result {
 	results := make([]fanout.Result, len(nodes))
 	for i := range nodes {

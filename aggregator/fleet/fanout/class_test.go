@@ -44,9 +44,10 @@ func TestFailureOpensOnlySomeBreakers(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRound(t, Config{}, "a", "b")
 				r.nodes.set("a", hang())
-				r.outcomeAt(failed, usualTimeout)
+				const timeout = 2 * DefaultNodeTimeout // All classes then have the same patience.
+				r.outcomeAt(failed, timeout)
 				r.nodes.set("a", nil)
-				if got, want := r.outcomeAt(next, usualTimeout).Asked, !slices.Contains(skipping[failed], next); got != want {
+				if got, want := r.outcomeAt(next, timeout).Asked, !slices.Contains(skipping[failed], next); got != want {
 					t.Errorf("after a failure in class %d, a query of class %d has queried the node: %t, want %t", failed, next, got, want)
 				}
 			})

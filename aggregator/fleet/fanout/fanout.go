@@ -202,6 +202,9 @@ func (f *Fanout) Do(ctx context.Context, nodes []string, timeout time.Duration, 
 	return q.Do(ctx, nodes, request)
 }
 
+// Responded closes the breakers of a node that has responded after [Fanout.Do] gave up on it.
+func (f *Fanout) Responded(node string) { f.history.responded(node) }
+
 func (f *Fanout) newQuery(timeout time.Duration) *Query {
 	return &Query{fanout: f, deadline: time.Now().Add(timeout), maxBytes: f.processBudget, patience: f.nodeTimeout}
 }

@@ -46,6 +46,9 @@ func (r *Reserved) begin(ctx context.Context, nodes int, timeout, maxWait time.D
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	q.class = r.class
+	if r.class == Dashboard { // It reads in the background, and only from nodes that are known to respond.
+		q.patience = max(q.patience, timeout/2)
+	}
 	q.maxBytes += f.processBudget / reservePart / 2
 	if nodes <= f.fewNodes {
 		return q, nil

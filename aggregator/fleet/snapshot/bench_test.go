@@ -40,6 +40,8 @@ func newLarge() *large {
 
 func (l *large) Nodes() []string { return l.nodes }
 
+func (*large) Responded(string) {}
+
 func (l *large) Do(ctx context.Context, nodes []string, _ time.Duration, ask fanout.RequestFunc) []fanout.Result {
 	results := make([]fanout.Result, len(nodes))
 	for i := range nodes {

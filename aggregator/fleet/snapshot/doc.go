@@ -12,6 +12,7 @@
 //
 //	snapshot.go   the entry points, and which of them wait
 //	round.go      one query to all nodes
+//	late.go       requests that outlast their round
 //	prefetch.go   rounds for a slot that is not visible yet
 //	slots.go      subscriptions to every slot, and rounds without a request
 //	table.go      the state of each node

@@ -72,6 +72,8 @@ func (f *fleet) change(do func()) {
 	do()
 }
 
+func (*fleet) Responded(string) {}
+
 func (f *fleet) Do(ctx context.Context, nodes []string, _ time.Duration, ask fanout.RequestFunc) []fanout.Result {
 	f.change(func() { f.rounds++ })
 	results := make([]fanout.Result, len(nodes))

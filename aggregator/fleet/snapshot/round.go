@@ -17,6 +17,7 @@ type round struct {
 	expected []string
 	nodes    []string
 	requests []request
+	late     []*call // parallel to nodes; nil unless the round has given up on the call
 	done     chan struct{}
 
 	mu      sync.Mutex
@@ -40,6 +41,10 @@ func (s *Snapshot) start(slot int64, expected []string) {
 		if !n.wants(slot, f.began) {
 			continue
 		}
+		if n.late != nil {
+			n.late.cancel()
+			n.late = nil
+		}
 		f.nodes = append(f.nodes, name)
 		f.requests = append(f.requests, request{
 			node: n.number, before: n.scrape, to: slot,
@@ -47,24 +52,23 @@ func (s *Snapshot) start(slot int64, expected []string) {
 		})
 	}
 	f.replies = make([]reply, 0, 2*len(f.nodes)) // a scrape and a result per node
+	f.late = make([]*call, len(f.nodes))
 	s.round = f
+	s.lastSlot, s.lastExpected = slot, expected
 	s.rounds.Go(func() { s.run(f) })
 }
 
 // run queries the nodes, and publishes a view of their responses.
 func (s *Snapshot) run(f *round) {
 	results := s.fanout.Do(s.life, f.nodes, roundTimeout, func(ctx context.Context, i int, reserve func(int) bool) error {
-		x, err := s.fetch(ctx, f.nodes[i], &f.requests[i], reserve)
-		if x.scrape != nil {
-			f.add(x)
-		}
-		return err
+		return s.query(ctx, f, i, reserve)
 	})
 	for i := range results {
 		f.add(reply{node: f.requests[i].node, result: &results[i]})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.awaitLate(f, results)
 	s.apply(f)
 	s.round = nil
 	s.schedule(f.slot)

@@ -35,6 +35,8 @@ type Agents interface {
 // A Fanout queries many nodes. [fanout.Fanout] implements it.
 type Fanout interface {
 	Do(ctx context.Context, nodes []string, timeout time.Duration, request fanout.RequestFunc) []fanout.Result
+	// Responded records a response that has arrived after Do gave up on it.
+	Responded(node string)
 }
 
 // Expected returns the sorted names of the nodes that should respond.
@@ -69,6 +71,10 @@ type Snapshot struct {
 	pods  index.Pods
 	swept int64 // slot in which expired pods were last removed
 	round *round
+	// lastSlot and lastExpected are those of the newest round.
+	lastSlot     int64
+	lastExpected []string
+	late         []lateReply // not applied yet
 	// pastNamespaces has the namespaces of each [past].
 	pastNamespaces map[string]pastNamespace
 }

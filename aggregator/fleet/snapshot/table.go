@@ -18,6 +18,8 @@ type node struct {
 	tried  int64
 	result fanout.Result
 	failed time.Time
+	// late is the request for that slot, while it outlasts its round.
+	late *call
 	// downSince is the first slot of the current run of views without values of the node, or 0.
 	// downSeen is the slot of the last such view.
 	downSince, downSeen int64
@@ -51,9 +53,9 @@ func (n *node) wants(slot int64, now time.Time) bool {
 }
 
 // retry returns when to query a failed node again for slot, or the zero time for never. A
-// node that responded without a sample of the slot is not queried again.
+// node that responded without a sample of the slot is not queried again, and neither is one that may still respond.
 func (n *node) retry(slot int64) time.Time {
-	if n.tried != slot || n.result.Outcome == coverage.OK {
+	if n.tried != slot || n.result.Outcome == coverage.OK || n.late != nil {
 		return time.Time{}
 	}
 	return n.failed.Add(retryAfter)

@@ -66,6 +66,9 @@ func summaryProblems(s sampler.Status, now time.Time, resolution time.Duration) 
 		problems = append(problems, fmt.Sprintf("%s%s, %s in a row: %s", what, since(s.Since),
 			obs.Count(s.Failures, "slot"), sentence(why)))
 	}
+	if s.Response.LacksPods {
+		problems = append(problems, "The kubelet reports invalid values for some pods, so results lack their samples. The field skipped of the page summary names them.")
+	}
 	if late := now.Sub(s.Response.At); resolution > 0 && !s.Response.At.IsZero() && late > lateSlots*resolution {
 		problems = append(problems, fmt.Sprintf("The agent has not queried the kubelet for %s, and should every %v: it is short of CPU, or stuck. "+
 			"See whether its pod is throttled, and pprof/goroutine?debug=1.", obs.Span(late), resolution))

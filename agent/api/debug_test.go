@@ -111,6 +111,12 @@ func TestDebugGolden(t *testing.T) {
 			s.Response.Skipped = []string{`pod shop/<b>: memory: "availableBytes" underflows`}
 			p.Summary = func() sampler.Status { return s }
 		}},
+		{"summary, pods left out", "summary", func(p *Pages) {
+			s := p.Summary()
+			s.Response.Skipped = []string{`pod shop/cart: pod skipped: memory.workingSetBytes is a string`}
+			s.Response.LacksPods = true
+			p.Summary = func() sampler.Status { return s }
+		}},
 		{"ring", "ring", nil},
 		{"ring, empty", "ring", ringIs(func(s *ring.Status) { *s = ring.Status{State: "disk", Dir: s.Dir, Blocks: []ring.BlockInfo{}} })},
 		{"ring, gaps", "ring", ringIs(func(s *ring.Status) {

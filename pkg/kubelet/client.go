@@ -70,6 +70,8 @@ type Response struct {
 	Ended []model.PodSamples
 	// Skipped describes the parts that were skipped in decoding; see [Decode].
 	Skipped []string
+	// LacksPods is set if Scrape lacks pods because they were invalid.
+	LacksPods bool
 }
 
 // A Client queries one kubelet. It keeps one connection alive between requests for the summary, and

@@ -38,7 +38,7 @@ func Decode(body []byte) (scrape model.Scrape, skipped []string, err error) {
 	return r.Scrape, r.Skipped, nil
 }
 
-// decodeResponse sets Scrape, Ended and Skipped from the body.
+// decodeResponse sets Scrape, Ended, Skipped and LacksPods from the body.
 func decodeResponse(resp *Response) *Error {
 	var d decoder
 	if err := d.readDocument(resp.Body); err != nil {
@@ -46,12 +46,14 @@ func decodeResponse(resp *Response) *Error {
 	}
 	resp.Scrape, resp.Ended = d.finish()
 	resp.Skipped = d.notes.list()
+	resp.LacksPods = d.lacksPods
 	return nil
 }
 
 // A decoder reads one document. It reads one pod at a time and keeps only its samples.
 type decoder struct {
-	notes notes
+	notes     notes
+	lacksPods bool
 
 	node           model.Sample
 	nodeInterfaces []string // see [distinctiveInterfaces]
@@ -151,6 +153,7 @@ func (d *decoder) readPods(s *stream) error {
 			d.readPodList(s)
 		default:
 			d.notes.add(place{whole: true}, "pods is not a list")
+			d.lacksPods = true
 			s.skip()
 		}
 	}
@@ -172,6 +175,7 @@ func (d *decoder) readPodList(s *stream) {
 		where := placeOfPod(pod.PodRef.Namespace, pod.PodRef.Name)
 		if err != nil {
 			d.notes.add(where, "pod skipped: %s", describeInvalid(err))
+			d.lacksPods = true
 			continue
 		}
 		d.addVolumes(where, pod.VolumeStats)

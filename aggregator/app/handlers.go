@@ -39,10 +39,14 @@ func (r *routes) Handle(pattern string, h http.Handler) {
 func apiHandler(mux *http.ServeMux, page *web.Page, board *dashboard.Handler, ready *obs.Probes) http.Handler {
 	page.AddTo(mux, board)
 	mux.Handle("/", board) // a text for probes of the Dashboard's scraper
-	mux.Handle("/metrics", servedElsewhere("the aggregator's own metrics are at /metrics on port 9812 (--metrics-listen)"))
-	kubernetes := servedElsewhere("the API server serves metrics.k8s.io for Rollcall; try kubectl get --raw /apis/metrics.k8s.io/v1beta1/nodes")
-	mux.Handle("/apis", kubernetes)
-	mux.Handle("/apis/", kubernetes)
+	for path, advice := range map[string]string{
+		"/metrics": "the aggregator's own metrics are at /metrics on port 9812 (--metrics-listen)",
+		"/debug":   "the debug pages are on port 9811 (--debug-listen)",
+		"/apis":    "the API server serves metrics.k8s.io for Rollcall; try kubectl get --raw /apis/metrics.k8s.io/v1beta1/nodes",
+	} {
+		mux.Handle(path, servedElsewhere(advice))
+		mux.Handle(path+"/", servedElsewhere(advice))
+	}
 	addProbes(mux, ready)
 	return board.Before(mux)
 }

@@ -46,7 +46,7 @@ func (r *Reader) Status() Status {
 	s := r.current.Load()
 	all := Status{Problems: obs.Problems{}, Read: len(s.names), Bytes: r.bytes(), MaxBytes: r.cfg.MaxBytes, Nodes: []NodeStatus{}}
 	var example string
-	var skewed []string
+	var skewed, lackingPods []string
 	for _, name := range s.names {
 		n := s.nodes[name]
 		last := n.sampler.Status()
@@ -62,6 +62,9 @@ func (r *Reader) Status() Status {
 				example = name + ": " + one.Error
 			}
 		}
+		if last.Response.LacksPods {
+			lackingPods = append(lackingPods, name)
+		}
 		if skew := n.history.skewed(); why == nil && skew.slots.Bounds().To > newest {
 			one.Skew = skew.String()
 			skewed = append(skewed, name+": "+one.Skew)
@@ -72,6 +75,10 @@ func (r *Reader) Status() Status {
 	}
 	if all.Failing > 0 {
 		all.Problems = append(all.Problems, fmt.Sprintf("The kubelets of %d of %s without an agent cannot be read. %s", all.Failing, obs.Count(all.Read, "node"), example))
+	}
+	if len(lackingPods) > 0 {
+		const text = "The kubelets of %s report invalid values for some pods, so results lack their samples. See the field skipped of %s."
+		all.Problems = append(all.Problems, fmt.Sprintf(text, obs.Count(len(lackingPods), "node"), lackingPods[0]))
 	}
 	if len(skewed) > 0 {
 		all.Problems = append(all.Problems, fmt.Sprintf("PromQL lacks samples of %s without an agent. %s", obs.Count(len(skewed), "node"), skewed[0]))

@@ -16,11 +16,12 @@ type pageCutter struct {
 	size  int       // of the page so far
 	last  query.Key // the last key of the list so far
 	after query.Key // the last key of the page so far
-	rest  int
+	// rest counts the current nodes or pods after the page. The index overstates how long the others have run.
+	rest int
 }
 
 // add adds the next key, which may equal the previous one. It reports whether the key is on the page.
-func (c *pageCutter) add(k query.Key) bool {
+func (c *pageCutter) add(k query.Key, isCurrent bool) bool {
 	if k.Compare(c.page.After) <= 0 || !c.page.Match(k) {
 		return false
 	}
@@ -29,7 +30,7 @@ func (c *pageCutter) add(k query.Key) bool {
 	case c.size < c.page.Size:
 		c.size++
 		c.after = k
-	default:
+	case isCurrent:
 		c.rest++
 	}
 	c.last = k
@@ -37,10 +38,10 @@ func (c *pageCutter) add(k query.Key) bool {
 }
 
 func (c *pageCutter) result() query.Rest {
-	if c.rest == 0 {
+	if c.last == c.after {
 		return query.Rest{}
 	}
-	return query.Rest{After: c.after, Count: c.rest}
+	return query.Rest{After: c.after, Count: max(1, c.rest)}
 }
 
 // countsCheaply reports whether a selection is the first page of a list in a small cluster. That page has the
@@ -63,7 +64,7 @@ func (f *Fleet) pageOfNodes(known topology, s *selection, nodes []string) ([]str
 	cutter := pageCutter{page: s.page}
 	var onPage []string
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		if cutter.add(query.Key{Name: node}) {
+		if cutter.add(query.Key{Name: node}, true) {
 			onPage = append(onPage, node)
 		}
 	}
@@ -78,7 +79,7 @@ func (f *Fleet) pageOfPods(known topology, s *selection, view *snapshot.View, no
 	needless := maps.Clone(complete)
 	isCertain := len(complete) == len(known.expected)
 	for p := range view.Placements(s.matches, s.from) {
-		if cutter.add(query.Key{Namespace: p.Namespace, Name: p.Pod}) {
+		if cutter.add(query.Key{Namespace: p.Namespace, Name: p.Pod}, !p.Ended) {
 			delete(needless, p.Node)
 		}
 		isCertain = isCertain && !p.Ended

@@ -134,7 +134,7 @@ components:
     limit:
       description: Return at most this many items, up to 1000. With `sort` or `q`,
         and for events, problems, health and volumes, the default is 100. `total`
-        counts all items.
+        counts all items, or estimates them if `totalIsEstimate` is true.
       example: 10
       in: query
       name: limit
@@ -2135,7 +2135,7 @@ components:
           type: integer
         totalIsEstimate:
           description: True if the page has read only some nodes. `total` then includes
-            the pods that the others have recently reported.
+            the pods that run on the others now.
           type: boolean
       required:
       - pods

@@ -126,8 +126,9 @@ func (j *judge) checkNewestValuesUnderLoad(a *aggregator) {
 		load("/api/v1/node?step=1m")
 		load("/api/v1/pod?step=1m&limit=10")
 	}
-	for range 3 {
-		j.until((time.Now().Unix()-j.epoch)/slotSeconds*slotSeconds + slotSeconds + 11)
+	for _, latency := range []time.Duration{0, 0, 2 * time.Second, 2 * time.Second} {
+		j.slowDown(latency) // Without free processors, any request takes longer than a round waits.
+		j.until((time.Now().Unix()-j.epoch)/slotSeconds*slotSeconds + slotSeconds + 14)
 		newest := j.history().to
 		if a.fanout.Status().Failing == 0 && a.fanout.Status().Waiting == 0 {
 			j.t.Error("the queries are no load")

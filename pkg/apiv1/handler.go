@@ -24,8 +24,8 @@ type Config struct {
 	Allocatable func(node string) model.Resources
 	// Retention returns the first two fields of a [Retention]. If it is nil, the retention is a day.
 	Retention func() (length time.Duration, oldest int64)
-	// HistoryStart returns the time before which there is no data. If it is nil, that time is the oldest sample of Retention.
-	HistoryStart func() time.Time
+	// HistoryStart returns the time before which there is no data, in Unix seconds. If it is nil, that is the oldest sample of Retention.
+	HistoryStart func() int64
 
 	// The remaining fields have the names of their routes, and may be nil. An agent sets only Top. An aggregator sets each
 	// to the Source of the package with that name in aggregator/report.

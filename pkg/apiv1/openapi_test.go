@@ -56,7 +56,7 @@ func parameters() []parameter {
 		{"workload", "pod event top problem health", typed("string"), "Deployment/cart", "Return only the pods, events, problems or health of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
 		{"limit", "node pod workload event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
-			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items, or estimates them if `totalIsEstimate` is true."},
 		{"continue", "node pod", typed("string"), "", "Return the [page](../api.md#pages) that follows the response with this `continue`. Only `limit`, `partial` and `timeout` may change between pages."},
 		{"q", series + " workload top health", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
 		{"partial", all + " capacity problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did. Both fail if the period ends before the history."},

@@ -117,7 +117,7 @@ func (h *handler) fetch(ctx context.Context, a *response, q query.Request) (err 
 func (h *handler) fetchPage(ctx context.Context, a *response) error {
 	c, q := &a.params.choice, a.request
 	needsShare := a.params.partial > 0 && a.params.partial < 1 // It is a share of all nodes.
-	if c.limit == 0 || !c.isByName() || needsShare {
+	if !a.params.wantsPages || !c.isByName() || needsShare {
 		return h.fetch(ctx, a, q)
 	}
 	deadline := time.Now().Add(q.Timeout)

@@ -54,6 +54,8 @@ type params struct {
 	timeout      time.Duration
 	// request identifies a list across its pages.
 	request [8]byte
+	// wantsPages is set for a list with limit or continue. With only q, total stays exact.
+	wantsPages bool
 }
 
 // seriesParameters are the parameters of the routes that return series. The last five are for pods.
@@ -84,6 +86,7 @@ func parseSeries(v url.Values, cfg Config, q *query.Request) (params, error) {
 	isList := q.Node == "" && q.Pod == "" && !q.Sum
 	if isList {
 		p.request = hashRequest(q, v)
+		p.wantsPages = v.Has("limit") || v.Get("continue") != ""
 		p.pinValues(cfg.Resolution)
 	}
 	if v.Has("continue") && !isList {

@@ -32,7 +32,7 @@ func (cfg *Config) retention() Retention {
 // historyStart returns the time before which there is no data, in Unix seconds, or 0 if that is unknown.
 func (cfg *Config) historyStart() int64 {
 	if cfg.HistoryStart != nil {
-		return cfg.HistoryStart().Unix()
+		return cfg.HistoryStart()
 	}
 	return cfg.retention().Oldest
 }

@@ -12,6 +12,9 @@ func (inv *Inventory) Retention() (length time.Duration, oldest int64) {
 	return time.Duration(inv.View().Register.Retention()) * time.Second, inv.Oldest()
 }
 
+// HistoryStart returns a time before which no agent has data, in Unix seconds.
+func (inv *Inventory) HistoryStart() int64 { return inv.View().Register.CertainStart() }
+
 // Oldest returns the first time within its retention at which a node sampled. That is in Unix seconds, or 0 if no agent
 // has reported samples.
 func (inv *Inventory) Oldest() (oldest int64) {

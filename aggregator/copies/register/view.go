@@ -197,6 +197,14 @@ func (v *View) Since() int64 { return v.since }
 // Start returns the time before which no node has data, in Unix seconds.
 func (v *View) Start() int64 { return max(v.first, time.Now().Unix()-cmp.Or(v.longest, v.Retention())) }
 
+// CertainStart is like [View.Start], but allows for agents that have not reported how much history they have.
+func (v *View) CertainStart() int64 {
+	if len(v.nodes) == 0 || slices.ContainsFunc(v.nodes, func(n *Node) bool { return n.Unreported }) {
+		return time.Now().Unix() - v.Retention()
+	}
+	return v.Start()
+}
+
 // KnownSince returns the time since which the view has all nodes, in Unix seconds, if that is after from. Otherwise it
 // returns 0. Running nodes may still have data of an earlier time.
 func (v *View) KnownSince(from int64) int64 {

@@ -28,3 +28,15 @@ func TestKnownSince(t *testing.T) {
 		}
 	})
 }
+
+func TestCertainStartAllowsForUnreportedHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now().Unix()
+		for unreported, want := range map[bool]int64{false: now - 600, true: now - DefaultRetention} {
+			node := &Node{Name: "node-1", Periods: period.Set{{From: now - 600, To: now}}, Unreported: unreported}
+			if got := NewView(now-60, []*Node{node}).CertainStart(); got != want {
+				t.Errorf("unreported: %t; the history begins %d s ago, want %d", unreported, now-got, now-want)
+			}
+		}
+	})
+}

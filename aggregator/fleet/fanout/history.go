@@ -153,6 +153,15 @@ func (h *history) updateBreakers(q *Query, r *record, node string, res *Result, 
 	}
 }
 
+// responded closes the breakers of a node. Its last result stays, because it was too slow.
+func (h *history) responded(node string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.nodes[node]; r != nil {
+		r.close()
+	}
+}
+
 // culprit returns the agent that failed, which may have been replaced since.
 func (h *history) culprit(node string, err error) agents.Incarnation {
 	if e, ok := errors.AsType[*agents.Error](err); ok && e.Who != (agents.Incarnation{}) {

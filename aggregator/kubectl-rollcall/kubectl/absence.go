@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,12 @@ func (o *options) showPeriod(ctx context.Context, p *period, build builder) erro
 		}
 		now := o.now()
 		retention, unknown := c.Get(ctx, "retention", nil)
+		if o.strict && unknown == nil {
+			begins := cmp.Or(retention.Oldest, now.Unix()-retention.Seconds)
+			if p.until(now).Unix() < begins {
+				return nil, fmt.Errorf("the period ends before the history, which begins at %s", moment(begins, now.Location()))
+			}
+		}
 		// An earlier release lacks that route, and a tenant may be refused.
 		withinSamples := unknown != nil || !p.startsBefore(retention.Oldest, now)
 		switch {
@@ -35,8 +42,6 @@ func (o *options) showPeriod(ctx context.Context, p *period, build builder) erro
 			return r, err
 		case withinSamples: // A new register may still begin later than the samples.
 			return withKnownSince(r, *p, now), nil
-		case o.strict && p.until(now).Unix() < retention.Oldest:
-			return nil, fmt.Errorf("the period ends before the history, which begins at %s", moment(retention.Oldest, now.Location()))
 		case err != nil:
 			return nil, fmt.Errorf("%w (the history begins at %s)", err, moment(retention.Oldest, now.Location()))
 		}

@@ -28,8 +28,8 @@ type Response struct {
 	TrafficWarnings []string
 	// Sum covers all workloads. It is nil if the aggregator is too old to compute it.
 	Sum *apiv1.Sum
-	// WorkloadSeconds and Oldest are those of [apiv1.Retention].
-	WorkloadSeconds, Oldest int64
+	// Seconds, WorkloadSeconds and Oldest are those of [apiv1.Retention].
+	Seconds, WorkloadSeconds, Oldest int64
 
 	Volumes []apiv1.Volume
 	// Containers has those whose memory grows.

@@ -110,7 +110,7 @@
   fields:
     pods: The pods, sorted by name unless `sort` is set.
     total: The number of items before `limit` was applied. Only the first page has it.
-    totalIsEstimate: True if the page has read only some nodes. `total` then includes the pods that the others have recently reported.
+    totalIsEstimate: True if the page has read only some nodes. `total` then includes the pods that run on the others now.
     continue: The parameter `continue` of the next [page](../api.md#pages). It is absent on the last one.
     stateError: Why the state of a single pod is missing or may be outdated. The samples are not affected.
 

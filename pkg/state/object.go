@@ -186,6 +186,8 @@ type Resource struct {
 	// those of the template's containers.
 	Revision string   `json:"revision,omitempty"`
 	Images   []string `json:"images,omitempty"`
+	// ProgressDeadline is that of a Deployment in seconds, if it is longer than the default. Releases up to 0.6 drop this field.
+	ProgressDeadline int32 `json:"progressDeadline,omitempty"`
 	// Samples are the object's series in kube-state-metrics, except those that follow from the
 	// fields of [Object].
 	Samples []Sample `json:"samples,omitempty"`

@@ -38,6 +38,8 @@ type PodSpec struct {
 
 	HostNetwork   bool   `json:"hostNetwork,omitempty"`
 	PriorityClass string `json:"priorityClass,omitempty"`
+	// LowPriority is set if the pod's priority is negative, as that of placeholders is. Releases up to 0.6 drop this field.
+	LowPriority   bool   `json:"lowPriority,omitempty"`
 	RestartPolicy string `json:"restartPolicy,omitempty"`
 	// QOS is the quality of service class: Guaranteed, Burstable or BestEffort.
 	QOS    string  `json:"qos,omitempty"`
@@ -99,6 +101,8 @@ type ContainerStatus struct {
 	ImageID  string `json:"imageID,omitempty"`
 	Ready    bool   `json:"ready,omitempty"`
 	Restarts int32  `json:"restarts,omitempty"`
+	// Probing is set while the container runs, and its startup probe has not succeeded yet. Releases up to 0.6 drop this field.
+	Probing bool `json:"probing,omitempty"`
 	// At most one of the next three is set: the start of a running container, the reason why it
 	// waits, or its termination.
 	Running    int64        `json:"running,omitempty"`

@@ -30,7 +30,9 @@ func (c *converter) pod(p *corev1.Pod) *state.Object {
 	pod.Containers = slices.Grow(pod.Containers, len(p.Status.InitContainerStatuses)+len(p.Status.ContainerStatuses))
 	for _, all := range [][]corev1.ContainerStatus{p.Status.InitContainerStatuses, p.Status.ContainerStatuses} {
 		for i := range all {
-			pod.Containers = append(pod.Containers, c.status(&all[i]))
+			status := c.status(&all[i])
+			status.Probing = isProbing(p, &all[i])
+			pod.Containers = append(pod.Containers, status)
 		}
 	}
 	o := c.metadata(p)
@@ -43,6 +45,7 @@ func (c *converter) spec(p *corev1.Pod) *state.PodSpec {
 		HostNetwork: p.Spec.HostNetwork, PriorityClass: c.str(p.Spec.PriorityClassName),
 		RestartPolicy: c.str(string(p.Spec.RestartPolicy)), QOS: c.str(string(p.Status.QOSClass)), Overhead: c.amounts(p.Spec.Overhead),
 	}
+	s.LowPriority = p.Spec.Priority != nil && *p.Spec.Priority < 0
 	for i := range p.Spec.InitContainers {
 		container, role := &p.Spec.InitContainers[i], state.Init
 		if container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways {
@@ -129,6 +132,16 @@ func (c *converter) status(s *corev1.ContainerStatus) state.ContainerStatus {
 		status.Waiting = c.str(cmp.Or(s.State.Waiting.Reason, "Unknown"))
 	}
 	return status
+}
+
+// isProbing reports whether a container runs, and waits for its startup probe.
+func isProbing(p *corev1.Pod, s *corev1.ContainerStatus) bool {
+	hasStarted := s.Started == nil || *s.Started
+	if s.State.Running == nil || hasStarted {
+		return false
+	}
+	hasProbe := func(c corev1.Container) bool { return c.Name == s.Name && c.StartupProbe != nil }
+	return slices.ContainsFunc(p.Spec.Containers, hasProbe) || slices.ContainsFunc(p.Spec.InitContainers, hasProbe)
 }
 
 func (c *converter) termination(t *corev1.ContainerStateTerminated) *state.Termination {

@@ -54,6 +54,28 @@ func TestResourcesInForce(t *testing.T) {
 	}
 }
 
+func TestStartupProbe(t *testing.T) {
+	running := corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
+	for name, tt := range map[string]struct {
+		probe  *corev1.Probe
+		status corev1.ContainerStatus
+		want   bool
+	}{
+		"it has not succeeded": {&corev1.Probe{}, corev1.ContainerStatus{State: running, Started: new(false)}, true},
+		"it has succeeded":     {&corev1.Probe{}, corev1.ContainerStatus{State: running, Started: new(true)}, false},
+		"nothing runs":         {&corev1.Probe{}, corev1.ContainerStatus{Started: new(false)}, false},
+		"there is none":        {nil, corev1.ContainerStatus{State: running, Started: new(false)}, false},
+	} {
+		got := new(converter).pod(&corev1.Pod{
+			Spec:   corev1.PodSpec{Containers: []corev1.Container{{StartupProbe: tt.probe}}},
+			Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{tt.status}},
+		})
+		if probing := got.Pod.Containers[0].Probing; probing != tt.want {
+			t.Errorf("%s: Probing is %t, want %t", name, probing, tt.want)
+		}
+	}
+}
+
 func TestConvertPod(t *testing.T) {
 	at := func(seconds int64) metav1.Time { return metav1.Unix(seconds, 0) }
 	got := new(converter).pod(&corev1.Pod{
@@ -64,6 +86,7 @@ func TestConvertPod(t *testing.T) {
 		},
 		Spec: corev1.PodSpec{
 			NodeName:       "n1",
+			Priority:       new(int32(-10)),
 			InitContainers: []corev1.Container{{Name: "migrate"}, {Name: "proxy", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}},
 			Containers:     []corev1.Container{{Name: "app", Image: "app:1"}},
 			Volumes: []corev1.Volume{
@@ -92,6 +115,7 @@ func TestConvertPod(t *testing.T) {
 			Spec: &state.PodSpec{
 				Containers: []state.Container{{Name: "migrate", Role: state.Init}, {Name: "proxy", Role: state.Sidecar}, {Name: "app", Image: "app:1"}},
 				Claims:     []state.Claim{{Volume: "data", Name: "data-0", ReadOnly: true}, {Volume: "scratch", Ephemeral: true}}, QOS: "BestEffort",
+				LowPriority: true,
 			},
 			Conditions: []state.Condition{{Type: "PodScheduled", Status: "True"}, {Type: "Ready", Status: "False", Since: 50}},
 			Containers: []state.ContainerStatus{

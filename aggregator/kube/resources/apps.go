@@ -1,6 +1,7 @@
 package resources
 
 import (
+	"math"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,6 +13,9 @@ import (
 // deploymentRevision is the annotation in which the controller counts a Deployment's rollouts. Scaling
 // does not change it, and neither does a new template while the Deployment is paused.
 const deploymentRevision = "deployment.kubernetes.io/revision"
+
+// defaultProgressDeadline is the default of a Deployment's progressDeadlineSeconds.
+const defaultProgressDeadline = 600
 
 // deploymentReasons are the reasons of conditions that kube-state-metrics does not report as unknown.
 var deploymentReasons = []string{
@@ -47,7 +51,12 @@ func ConvertDeployment(d *appsv1.Deployment) *state.Resource {
 		}
 		s.status("kube_deployment_status_condition", "status", c.Status, "condition", string(c.Type), "reason", c.Reason)
 	}
-	return s.workload(d.Annotations[deploymentRevision], &d.Spec.Template)
+	r := s.workload(d.Annotations[deploymentRevision], &d.Spec.Template)
+	// The highest value turns the deadline off.
+	if deadline := d.Spec.ProgressDeadlineSeconds; deadline != nil && *deadline > defaultProgressDeadline && *deadline < math.MaxInt32 {
+		r.ProgressDeadline = *deadline
+	}
+	return r
 }
 
 // ConvertReplicaSet converts a ReplicaSet.

@@ -117,6 +117,15 @@ func TestRevisionsAndImages(t *testing.T) {
 	}
 }
 
+func TestProgressDeadline(t *testing.T) {
+	for declared, want := range map[int]int32{60: 0, 600: 0, 1800: 1800, 1<<31 - 1: 0} {
+		object := fmt.Appendf(nil, `{"spec": {"progressDeadlineSeconds": %d}}`, declared)
+		if got := converters[state.KindDeployment](t, object).ProgressDeadline; got != want {
+			t.Errorf("a deadline of %d s is recorded as %d, want %d", declared, got, want)
+		}
+	}
+}
+
 func TestEmptyObjects(t *testing.T) {
 	for kind, convert := range converters {
 		if o := convert(t, []byte("{}")); o == nil {

@@ -173,10 +173,15 @@ func TestOutagesOnNodes(t *testing.T) {
 		return &state.Object{Node: &state.Node{Conditions: []state.Condition{{Type: "Ready", Status: ready, Since: now - seconds}}}}
 	}
 	all := map[string]*state.Object{"lost": node("Unknown", 300), "back": node("True", 20), "ready": node("True", 9000)}
+	all["deleted"] = DeletedNode()
+	all["spot"] = node("Unknown", 300)
+	all["spot"].Labels = state.Labels{{"eks.amazonaws.com/capacityType", "SPOT"}}
 	nodes := func(name string) *state.Object { return all[name] }
 	pod := func(node string, age int64) *state.Object {
 		return &state.Object{Created: now - age, Pod: &state.Pod{Node: node}}
 	}
+	crashed := pod("ready", 100)
+	crashed.Pod.Containers = []state.ContainerStatus{{Restarts: 1}}
 	type pods = []*state.Object
 	for name, c := range map[string]struct {
 		kind    state.Kind
@@ -192,6 +197,10 @@ func TestOutagesOnNodes(t *testing.T) {
 		"its replacement starts":       {state.KindDeployment, 400, pods{pod("lost", 9000), pod("ready", 100)}, true},
 		"its replacement fails":        {state.KindDeployment, 600, pods{pod("lost", 9000), pod("ready", 300)}, false},
 		"an old pod fails too":         {state.KindDeployment, 200, pods{pod("lost", 9000), pod("ready", 9000)}, false},
+		"its node is deleted":          {state.KindDeployment, 320, pods{pod("deleted", 9000), pod("ready", 20)}, true},
+		"its replacement crashes":      {state.KindDeployment, 400, pods{pod("lost", 9000), crashed}, false},
+		"a StatefulSet on a spot node": {state.KindStatefulSet, 200, pods{pod("spot", 9000)}, true},
+		"that node is deleted":         {state.KindStatefulSet, 320, pods{pod("deleted", 9000), pod("ready", 20)}, true},
 		"a StatefulSet is not moved":   {state.KindStatefulSet, 200, pods{pod("lost", 9000)}, false},
 	} {
 		names := metricsOf(c.kind)

@@ -1,6 +1,13 @@
 package health
 
-import "github.com/rollcall-metrics/rollcall/pkg/state"
+import (
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// spotPatience is how long a spot instance may be not ready, in seconds. kube-prometheus-stack gives any node as long.
+const spotPatience = 900
 
 // Nodes returns the current version of a node, or nil if it is unknown.
 type Nodes func(name string) *state.Object
@@ -26,22 +33,63 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 	return true
 }
 
-// Moving reports whether the outage is of a Deployment that has lost its nodes, and may still end by itself. Kubernetes
-// replaces such pods after 5 minutes by default, but never a StatefulSet's pods. pods includes the pods that are being deleted.
+// Moving reports whether the outage is of a workload that has lost its nodes, and may still end by itself. pods includes
+// the pods that have been deleted during the outage.
 func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
-	if o.history.Kind != state.KindDeployment || o.Seconds >= startPatience {
+	if o.Seconds >= startPatience {
 		return false
 	}
 	hasLostPod := false
 	for _, pod := range pods {
 		isReplacement := pod.Created >= o.Since
-		if isLost(nodes(pod.Pod.Node)) {
+		hasFailedAgain := pod.Deleting == 0 && hasFailed(pod)
+		if o.replacesPodsOf(nodes(pod.Pod.Node)) {
 			hasLostPod = true
-		} else if !isReplacement {
+		} else if !isReplacement || hasFailedAgain {
 			return false
 		}
 	}
 	return hasLostPod
+}
+
+// replacesPodsOf reports whether Kubernetes is going to replace the workload's pods on a node. For a Deployment, it does so
+// 5 minutes after the node was lost, by default. For a StatefulSet, it waits until the Node is deleted.
+func (o *Outage) replacesPodsOf(node *state.Object) bool {
+	switch o.history.Kind {
+	case state.KindDeployment:
+		return isLost(node)
+	case state.KindStatefulSet:
+		return isLost(node) && (node.Deleting != 0 || isSpot(node))
+	default:
+		return false
+	}
+}
+
+// DeletedNode returns what a [Nodes] returns for a node that is known to be deleted.
+func DeletedNode() *state.Object { return &state.Object{Deleting: 1, Node: new(state.Node)} }
+
+// MayBeReclaimed reports whether a node is a spot instance that has recently stopped being ready. A cloud may take it
+// without notice, and deletes its Node minutes later. now is in Unix seconds.
+func MayBeReclaimed(node *state.Object, now int64) bool {
+	return isSpot(node) && now-state.ConditionOf(node.Node.Conditions, "Ready").Since < spotPatience
+}
+
+// isSpot reports whether a node has a label by which clouds and provisioners mark spot and preemptible instances.
+func isSpot(node *state.Object) bool {
+	for _, label := range node.Labels {
+		switch name, value := label[0], strings.ToLower(label[1]); name {
+		case "karpenter.sh/capacity-type", "eks.amazonaws.com/capacityType", "cloud.google.com/gke-provisioning",
+			"kubernetes.azure.com/scalesetpriority", "kubernetes.azure.com/priority", "node.kubernetes.io/lifecycle":
+			if value == "spot" || value == "preemptible" {
+				return true
+			}
+		case "cloud.google.com/gke-spot", "cloud.google.com/gke-preemptible", "node-role.kubernetes.io/spot-worker":
+			if value != "false" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isLost reports whether a node is known not to be ready. node may be nil.

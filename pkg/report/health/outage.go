@@ -70,9 +70,10 @@ func (o *Outage) downtimeSince(from int64) int64 {
 
 // Starting reports whether the outage is a first start, a start from zero pods or a rollout, and may still end by itself.
 func (o *Outage) Starting() bool {
-	if o.Seconds >= startPatience {
-		return false
-	}
+	return o.Seconds < startPatience && o.isStart()
+}
+
+func (o *Outage) isStart() bool {
 	versions := o.history.Versions
 	if o.first == 0 {
 		return o.Since-versions[0].Object.Created < startPatience || o.beganInRollout()

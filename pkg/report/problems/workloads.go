@@ -58,10 +58,7 @@ func noReadyPods(f *Facts) (all []Problem) {
 	for i := range f.Workloads {
 		h := &f.Workloads[i]
 		outage := f.outageOf(h)
-		if outage == nil || !outage.Overdue() {
-			continue
-		}
-		if outage.AwaitsNodes(f.podsOf(ownerOfHistory(h)), func(name string) *state.Object { return f.Nodes[name] }) {
+		if outage == nil || !outage.Overdue() || f.isExcused(h, outage) {
 			continue
 		}
 		p := aboutWorkload(ownerOfHistory(h), NoReadyPod, Critical)
@@ -71,6 +68,10 @@ func noReadyPods(f *Facts) (all []Problem) {
 		all = append(all, p)
 	}
 	return all
+}
+
+func (f *Facts) isExcused(h *state.History, outage *health.Outage) bool {
+	return outage.Excuse(f.podsOf(ownerOfHistory(h)), func(name string) *state.Object { return f.Nodes[name] }) != ""
 }
 
 // troubledAutoscalers lists the workloads whose autoscalers fail or are at their maximum, the longest trouble as the worst.
@@ -104,7 +105,7 @@ func (f *Facts) awaitsStart(failure *health.LastingTrouble, target owner) bool {
 		return false
 	}
 	outage := f.outageOf(h)
-	return outage != nil && outage.Ongoing && outage.Starting()
+	return outage != nil && outage.Ongoing && (outage.Starting() || f.isExcused(h, outage))
 }
 
 func aboutAutoscaler(name string, target owner, t Type, trouble *health.LastingTrouble) Problem {

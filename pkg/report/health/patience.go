@@ -1,0 +1,63 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// maxPatience limits the time that a workload may declare for its start, in seconds. Its pods may be replaced again and again.
+const maxPatience = 3600
+
+// Excuse returns why an outage is expected although it is [Outage.Overdue], as a clause, or "". pods has the workload's
+// unfinished pods, and may include those that are being deleted.
+func (o *Outage) Excuse(pods []*state.Object, nodes Nodes) string {
+	live := withoutDeleted(pods)
+	switch {
+	case o.AwaitsNodes(pods, nodes):
+		return "the nodes of its pods are not ready, or only just"
+	case len(live) == 0 || slices.ContainsFunc(live, hasFailed):
+		return ""
+	case all(live, o.isWaitingPlaceholder):
+		return "its pods have a negative priority, and wait for room"
+	case o.Seconds >= maxPatience:
+		return ""
+	case o.isStart() && o.Seconds < int64(o.history.Last().Resource.ProgressDeadline):
+		return "its workload is starting, and is within its progress deadline"
+	case slices.ContainsFunc(live, isProbing) && all(live, isStarting):
+		return "its pods are within their startup probes"
+	default:
+		return ""
+	}
+}
+
+func all(pods []*state.Object, is func(*state.Object) bool) bool {
+	return !slices.ContainsFunc(pods, func(pod *state.Object) bool { return !is(pod) })
+}
+
+func withoutDeleted(pods []*state.Object) []*state.Object {
+	return slices.DeleteFunc(slices.Clone(pods), func(pod *state.Object) bool { return pod.Deleting != 0 })
+}
+
+// hasFailed reports whether a container of a pod has exited with an error, was restarted, or cannot start.
+func hasFailed(pod *state.Object) bool {
+	return slices.ContainsFunc(pod.Pod.Containers, func(c state.ContainerStatus) bool {
+		hasError := c.Terminated != nil && c.Terminated.ExitCode != 0
+		isStuck := !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, c.Waiting)
+		return c.Restarts > 0 || hasError || isStuck
+	})
+}
+
+// isWaitingPlaceholder reports whether a pod is meant to be preempted, and has no node or has only just got one.
+func (o *Outage) isWaitingPlaceholder(pod *state.Object) bool {
+	scheduled := max(pod.Created, state.ConditionOf(pod.Pod.Conditions, "PodScheduled").Since)
+	isWaiting := pod.Pod.Node == "" || o.now-scheduled < outagePatience
+	return isWaiting && pod.Pod.Spec.LowPriority
+}
+
+// isProbing reports whether a container of a pod waits for its startup probe. The kubelet restarts it once the probe's time is up.
+func isProbing(pod *state.Object) bool {
+	return slices.ContainsFunc(pod.Pod.Containers, func(c state.ContainerStatus) bool { return c.Probing })
+}
+
+func isStarting(pod *state.Object) bool { return pod.Pod.Phase == "Pending" || isProbing(pod) }

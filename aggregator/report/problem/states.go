@@ -28,6 +28,7 @@ func (r *run) readStates(ctx context.Context) (err error) {
 			}
 		}
 	})
+	f.PodsAreCurrent = !r.pods.Empty() && len(r.covered.Unwatched) == 0
 	for _, u := range r.covered.Unwatched {
 		why := u.Why
 		if f.APIServer.UnreachableSince != 0 {

@@ -23,6 +23,8 @@ type Firing struct {
 	Labels string
 	// Kept is set if the alert fires only because of keep_firing_for.
 	Kept bool
+	// Held is set if the alert keeps its state because its last evaluation lacked data.
+	Held bool
 	// Silenced is set if a silence covers the alert.
 	Silenced bool
 }
@@ -33,7 +35,7 @@ func byRelevance(a, b Firing) int {
 		switch {
 		case f.Silenced:
 			return 2
-		case f.Kept:
+		case f.Kept, f.Held:
 			return 1
 		}
 		return 0
@@ -54,6 +56,8 @@ func (a *Firing) detail() string {
 	switch {
 	case a.Silenced:
 		return "Silenced: " + text
+	case a.Held:
+		return "Held: for lack of data, it is unknown whether this has ended. " + text
 	case a.Kept:
 		return "Not seen in the last evaluation, but not resolved yet: " + text
 	}
@@ -106,6 +110,8 @@ func withAlerts(f *Facts, alerts []Firing, listed []Problem, selects func(Proble
 		switch i := slices.IndexFunc(candidates, func(i int) bool { return reports(a, listed[i]) }); {
 		case i >= 0:
 			at = candidates[i]
+		case f.hasRecovered(a):
+			continue
 		case found:
 			listed[at].Count++
 		default:
@@ -123,31 +129,6 @@ func withAlerts(f *Facts, alerts []Firing, listed []Problem, selects func(Proble
 	}
 	slices.SortStableFunc(listed, compare)
 	return listed
-}
-
-// hasEnded reports whether the facts show that the cause of a built-in alert has ended. The alert resolves minutes later.
-func (f *Facts) hasEnded(a Firing) bool {
-	requestsHaveRecovered := a.Kept && (a.Name == RequestsFailingAlert || a.Name == RolloutRegressedAlert)
-	return requestsHaveRecovered || f.nodeHasReturned(a) || f.apiServerHasReturned(a)
-}
-
-// apiServerHasReturned reports whether an alert is about an outage of the API server that has ended.
-func (f *Facts) apiServerHasReturned(a Firing) bool {
-	return a.Name == "APIServerDown" && a.Kept && f.APIServer.UnreachableSince == 0
-}
-
-// nodeHasReturned reports whether an alert calls a node not ready that is ready again. The alert resolves minutes later.
-func (f *Facts) nodeHasReturned(a Firing) bool {
-	if a.Object.Kind != state.KindNode || !slices.Contains(notReadyAlerts(), a.Name) {
-		return false
-	}
-	node := f.Nodes[a.Object.Name]
-	if node == nil {
-		return false
-	}
-	// An older condition is no return, and may come from a watch that fails.
-	ready := state.ConditionOf(node.Node.Conditions, "Ready")
-	return ready.Status == "True" && ready.Since > a.Since
 }
 
 // reports reports whether an alert about the object of a problem is about that problem.

@@ -73,6 +73,10 @@ func TestEntriesOfAlerts(t *testing.T) {
 		},
 		"no labels either": {[]Firing{{Name: "SiteDown"}}, []string{"warning 1: SiteDown is firing."}},
 		"kept":             {[]Firing{kept}, []string{"critical 1: Not seen in the last evaluation, but not resolved yet: Site a is down."}},
+		"held": {
+			[]Firing{{Name: "SiteDown", Text: "Site a is down.", Held: true}},
+			[]string{"warning 1: Held: for lack of data, it is unknown whether this has ended. Site a is down."},
+		},
 		"only one is kept": {
 			[]Firing{kept, {Name: "SiteDown", Critical: true, Text: "Site b is down."}},
 			[]string{"critical 2: Site b is down."},

@@ -42,6 +42,8 @@ func Explain(alert string, versions []*state.Object, part string) Explanation {
 		return explainPod(alert, o, part)
 	case o.Node != nil:
 		return explainNode(alert, o.Node, part)
+	case slices.Contains(stuckRollouts(), alert) && hasRefusedPods(o):
+		return Explanation{Text: podsRefused}
 	case slices.Contains(stuckRollouts(), alert) && len(o.Resource.Images) > 0:
 		return Explanation{Text: "The images of the new pods are " + strings.Join(o.Resource.Images, ", ") + "."}
 	default:

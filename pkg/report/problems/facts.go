@@ -32,6 +32,8 @@ type Facts struct {
 	Pods   map[Name]*state.Object
 	Nodes  map[string]*state.Object
 	Claims map[Name]*state.Object
+	// PodsAreCurrent is set if the watch of Pods works, so that a pod which Pods lacks does not exist.
+	PodsAreCurrent bool
 	// Workloads and Autoscalers have the last [Window] of the existing objects whose kinds are watched now.
 	Workloads   []state.History
 	Autoscalers []state.History

@@ -74,11 +74,18 @@ func failingPods(f *Facts) (all []Problem) {
 	return all
 }
 
+// InCrashLoop reports whether the container of a pod is in a crash loop at a time, in Unix seconds.
+func InCrashLoop(now int64, pod *state.Object, container string) bool {
+	return pod.Deleting == 0 && !pod.Pod.Finished() && crashLooping(now, pod, statusOf(pod, container))
+}
+
 // crashLooping reports whether a container is in a crash loop. The kubelet reports one only while the
 // container waits, not while it runs or has just ended. A run that vanished may have had any length.
 func crashLooping(now int64, o *state.Object, c *state.ContainerStatus) bool {
 	switch last := cmp.Or(c.Terminated, c.Last); {
-	case c.Waiting == "CrashLoopBackOff", c.Waiting == "RunContainerError":
+	case c.Waiting == "CrashLoopBackOff":
+		return c.Restarts > 0
+	case c.Waiting == "RunContainerError":
 		return true
 	case c.Restarts < loopRestarts, last == nil, last.Unknown(), last.Reason == endedByReboot, length(last) >= stableRun:
 		return false

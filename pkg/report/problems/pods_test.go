@@ -15,6 +15,7 @@ func TestVanishedContainerIsNoCrashLoop(t *testing.T) {
 	}{
 		"vanished":   {state.ContainerStatus{Terminated: unknown, Restarts: 2}, false},
 		"restarted":  {state.ContainerStatus{Running: 995, Last: unknown, Restarts: 2}, false},
+		"one exit":   {state.ContainerStatus{Waiting: "CrashLoopBackOff", Last: unknown}, false},
 		"in backoff": {state.ContainerStatus{Waiting: "CrashLoopBackOff", Last: unknown, Restarts: 2}, true},
 	} {
 		if got := crashLooping(1000, o, &tt.status); got != tt.want {

@@ -18,7 +18,7 @@ func typesAndNames(list List) (all []string) {
 func TestSelection(t *testing.T) {
 	f := &Facts{Now: now, Pods: map[Name]*state.Object{}, Loads: []Load{{Node: "n1", CPU: 1}, {Node: "n2", CPU: 1}}}
 	f.pod("cart-0", status{Name: "app", Waiting: "CrashLoopBackOff", Restarts: 9})
-	second := f.pod("cart-1", status{Name: "app", Waiting: "CrashLoopBackOff"})
+	second := f.pod("cart-1", status{Name: "app", Waiting: "CrashLoopBackOff", Restarts: 1})
 	second.Pod.Node, second.Pod.Spec.Claims = "n2", []state.Claim{{Name: "data"}}
 	f.Volumes = []Volume{{Claim: Name{"shop", "data"}, Node: "n2", Space: 0.95}}
 	f.Alerts = []Firing{

@@ -54,6 +54,9 @@ func (a *Alert) Name() string { return a.Labels.Get(labels.AlertName) }
 // SinceAnnotation is the annotation with the time at which the trouble began, in the format of RFC 3339.
 const SinceAnnotation = "since"
 
+// WorkloadAnnotation is the annotation with which a built-in alert about a pod names its workload, as in Deployment/cart.
+const WorkloadAnnotation = "workload"
+
 // Since returns when the trouble began. That is [Alert.ActiveAt], unless [SinceAnnotation] has an earlier time.
 func (a *Alert) Since() time.Time {
 	since, err := time.Parse(time.RFC3339, a.Annotations.Get(SinceAnnotation))

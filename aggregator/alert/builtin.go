@@ -25,6 +25,8 @@ type Objects interface {
 	Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool)
 	// EachCurrent calls visit with each existing object of a kind. visit must not call these methods.
 	EachCurrent(kind state.Kind, visit func(state.Ref, *state.Object))
+	// EachEndedPod calls visit with the recent pods of a namespace that were deleted at or after a time, in Unix seconds.
+	EachEndedPod(namespace string, since int64, visit func(*state.History))
 	// Recent returns the recent versions of an object that exists or was deleted recently, oldest first.
 	Recent(kind state.Kind, namespace, name string) []*state.Object
 	// History returns the recent versions of an object with their times, and whether it exists.
@@ -130,13 +132,13 @@ func isGone(objects Objects, ref state.Ref, existed time.Time) bool {
 
 // annotate sets the annotations of an alert. A built-in alert also gets the facts that its object shows. It keeps
 // its first [SinceAnnotation], because objects forget their past.
-func (m *Manager) annotate(x *expander, e *entry) {
+func (m *Manager) annotate(x *expander, e *entry, w *workloads) {
 	since := e.Annotations.Get(SinceAnnotation)
 	x.annotate(e)
 	if !m.adapts(x.tracker.group) {
 		return
 	}
-	explained := explain(m.env.Objects, e)
+	explained := explain(w, e)
 	cause := m.causeOf(x.tracker.group, e)
 	explained.Since = cmp.Or(explained.Since, cause.Since)
 	began := time.Unix(explained.Since, 0).UTC()
@@ -145,17 +147,20 @@ func (m *Manager) annotate(x *expander, e *entry) {
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
 	e.facts = cmp.Or(explained.Text, cause.Text, e.facts)
-	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback),
-		effectOnWorkload(m.env.Objects, e), m.effectOnRequests(x.tracker.group, e))
-	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
+	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback), effectOnWorkload(m.env.Objects, e))
+	b := labels.NewBuilder(e.Annotations)
+	b.Set("description", cutOff(description, maxText))
+	b.Set(SinceAnnotation, since)
+	b.Set(WorkloadAnnotation, workloadOfPod(m.env.Objects, e))
+	e.Annotations = b.Labels()
 }
 
 // explain returns the facts about the object in the rule's result, which the alert's labels may omit.
-func explain(objects Objects, e *entry) problems.Explanation {
-	if explained, ok := explainWorkload(objects, e); ok {
+func explain(w *workloads, e *entry) problems.Explanation {
+	if explained, ok := w.explain(e); ok {
 		return explained
 	}
 	ref := silence.Subject(e.sample.Metric)
-	versions := objects.Recent(ref.Kind, ref.Namespace, ref.Name)
+	versions := w.objects.Recent(ref.Kind, ref.Namespace, ref.Name)
 	return problems.Explain(e.Name(), versions, cmp.Or(e.Labels.Get("container"), e.Labels.Get("condition")))
 }

@@ -23,6 +23,8 @@ func (emptyCluster) Current(state.Kind, string, string) (state.Ref, *state.Objec
 
 func (emptyCluster) EachCurrent(state.Kind, func(state.Ref, *state.Object)) {}
 
+func (emptyCluster) EachEndedPod(string, int64, func(*state.History)) {}
+
 func (emptyCluster) Recent(state.Kind, string, string) []*state.Object { return nil }
 
 func (emptyCluster) History(state.Kind, string, string) (state.History, bool) {

@@ -246,19 +246,26 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		if m.causeOf(j.group, e).Undecided {
 			return "its object has not been checked yet"
 		}
+		if m.awaitsNextExit(j, e) {
+			return "its container has not yet run much longer than before its last exit"
+		}
 		return h.held(e)
 	})
 	m.endOrphans(j)
 	caveat := joinNonEmpty(" ", j.needs.caveat(m.env.Evaluator), m.prober.caveat(j.needs))
+	subjects := &workloads{objects: m.env.Objects, alerts: j.alerts}
+	silenced := m.silencedTargets(expanding, j, found)
 	for key, e := range j.alerts {
 		if found[key] != nil && err == nil {
-			m.annotate(x, e)
+			m.annotate(x, e, subjects)
+			silenced.annotate(e)
 			e.seenWithout = h.failedRules.ids
 		}
 		if err == nil && e.Held == "" && (e.active() || e.ResolvedAt.Equal(j.at)) {
 			e.note(joinNonEmpty(" ", h.note(e), caveat))
 		}
 	}
+	m.deferExpected(j, subjects)
 	m.finish(j, err)
 	j.status.Warning = h.String()
 	j.status.Hints = joinNonEmpty("; ", h.failedRules.hint(), j.status.Hints)

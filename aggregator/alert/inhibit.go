@@ -12,7 +12,7 @@ import (
 // of the control plane that have their scrapes authorized by it. An alert that fires already keeps its result, because it
 // has another cause.
 func (m *Manager) inhibit(j job, found map[string]*entry) {
-	reportsTargets := j.group.Source == rule.FromBuiltin && j.rule.Alert == "ScrapeTargetDown"
+	reportsTargets := j.group.Source == rule.FromBuiltin && j.rule.Alert == targetDown
 	if !reportsTargets || m.env.APIServerDown == nil || !m.env.APIServerDown() {
 		return
 	}

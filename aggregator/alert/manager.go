@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
@@ -59,8 +59,8 @@ type Env struct {
 	Recorder   Recorder
 	Companions []Companion
 	Causes     []Causes
-	// Silenced reports whether a silence covers an alert, which then withholds no other. It may be nil.
-	Silenced func(alert, annotations labels.Labels) bool
+	// Silences may be nil.
+	Silences *silence.Index
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// APIServerDown reports whether the API server is down. It may be nil.

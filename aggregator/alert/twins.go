@@ -90,7 +90,6 @@ func (m *Manager) awaitsTwin(builtin *scheduled) bool {
 // evaluateUnlessReplaced evaluates the jobs whose twins do not replace them. The twins run first, so that a new
 // aggregator sends no alert of a replaced rule. A second batch is needed only when a twin stops working.
 func (m *Manager) evaluateUnlessReplaced(ctx context.Context, jobs []job) {
-	defer m.withholdEffects(jobs) // It needs the new states of all rules.
 	var needed, deferred, fallbacks []job
 	for _, j := range jobs {
 		if j.replacement.viable() {

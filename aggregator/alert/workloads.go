@@ -5,11 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -53,16 +49,23 @@ func lastFailure(objects Objects, e *entry) health.Trouble {
 	return health.Trouble{}
 }
 
-// explainWorkload returns the facts of an alert about a workload, and whether the alert has such facts.
-func explainWorkload(objects Objects, e *entry) (explained problems.Explanation, ok bool) {
+// explain returns the facts of an alert about a workload, and whether the alert has such facts.
+func (w *workloads) explain(e *entry) (explained problems.Explanation, ok bool) {
 	switch e.Name() {
 	case problems.WorkloadDownAlert:
-		if outage := lastOutage(objects, e.findWorkload(objects)); outage != nil {
-			explained.Since = outage.Since
+		workload := e.findWorkload(w.objects)
+		outage := lastOutage(w.objects, workload)
+		if outage == nil {
+			return explained, true
+		}
+		explained.Since = outage.Since
+		_, o, exists := w.objects.Current(workload.Kind, workload.Namespace, workload.Name)
+		if exists && outage.Ongoing && w.objects.Unrecorded(state.KindPod) == nil {
+			explained.Text = problems.ExplainOutage(o, w.podsOf(workload), w.node)
 		}
 		return explained, true
 	case problems.AutoscalerFailingAlert:
-		if predicate := lastFailure(objects, e).Predicate(); predicate != "" {
+		if predicate := lastFailure(w.objects, e).Predicate(); predicate != "" {
 			explained.Text = "It " + predicate + "."
 		}
 		return explained, true
@@ -71,8 +74,19 @@ func explainWorkload(objects Objects, e *entry) (explained problems.Explanation,
 	}
 }
 
-// effectOnWorkload returns a sentence that names the workload of an alert about a cause in a pod, or "". That alert may be
-// the only message about the workload.
+// workloadOfPod returns the [WorkloadAnnotation] of an alert. It is empty unless the alert is about a pod with a controller.
+func workloadOfPod(objects Objects, e *entry) string {
+	if !e.Labels.Has(podLabel) {
+		return ""
+	}
+	w := e.findWorkload(objects)
+	if w.Name == "" || w.Kind == state.KindPod {
+		return ""
+	}
+	return string(w.Kind) + "/" + w.Name
+}
+
+// effectOnWorkload returns a sentence that names the workload of an alert about a cause in a pod, or "".
 func effectOnWorkload(objects Objects, e *entry) string {
 	if e.Name() != crashLooping && e.Name() != cannotStart {
 		return ""
@@ -87,18 +101,6 @@ func effectOnWorkload(objects Objects, e *entry) string {
 	return "The pod belongs to " + string(w.Kind) + " " + w.Name + "."
 }
 
-// effectOnRequests returns the sentence about the failing requests of a workload, for an alert that may withhold the
-// alert about them. Otherwise it returns "".
-func (m *Manager) effectOnRequests(g *rule.Group, e *entry) string {
-	if !slices.Contains([]string{crashLooping, cannotStart, problems.WorkloadDownAlert}, e.Name()) {
-		return ""
-	}
-	w := e.findWorkload(m.env.Objects)
-	failing := labels.FromStrings(labels.AlertName, problems.RequestsFailingAlert,
-		model.NamespaceLabel, w.Namespace, problems.WorkloadKindLabel, string(w.Kind), problems.WorkloadLabel, w.Name)
-	return m.causeOf(g, &entry{Alert: Alert{Labels: failing}}).Text
-}
-
 // dropDisabledAutoscalers removes the autoscalers whose workloads were scaled to zero by hand from a rule's result.
 // No series has the reason that distinguishes them, if their minimum is zero.
 func (m *Manager) dropDisabledAutoscalers(j job, found map[string]*entry) {
@@ -111,33 +113,77 @@ func (m *Manager) dropDisabledAutoscalers(j job, found map[string]*entry) {
 	})
 }
 
-// workloadPods has the unfinished pods of a workload by their names, including the pods that are being deleted.
-type workloadPods map[string]*state.Object
+// probeLag is how long after the success of its startup probe a container may need for that of its readiness probe, in seconds.
+const probeLag = 45
 
-// podsByWorkload returns the pods of the workloads that have alerts. It reads all pods of the cluster.
-func podsByWorkload(objects Objects, alerts map[state.Ref][]*entry) map[state.Ref]workloadPods {
-	all := map[state.Ref]workloadPods{}
-	objects.EachCurrent(state.KindPod, func(pod state.Ref, o *state.Object) {
-		owner := o.Workload(pod.Name)
-		w := state.Ref{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
-		if len(alerts[w]) == 0 || o.Pod.Finished() {
-			return
+// workloads reads the pods of the workloads that one evaluation of a rule has alerts about.
+type workloads struct {
+	objects Objects
+	alerts  map[string]*entry
+	pods    map[state.Ref]map[string]*state.Object // by workload and name; nil until it is needed
+}
+
+func workloadOf(pod state.Ref, o *state.Object) state.Ref {
+	owner := o.Workload(pod.Name)
+	return state.Ref{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
+}
+
+// podsOf returns the unfinished pods of a workload by their names, including those that are being deleted. The first call
+// reads all pods of the cluster.
+func (w *workloads) podsOf(workload state.Ref) map[string]*state.Object {
+	if w.pods != nil {
+		return w.pods[workload]
+	}
+	w.pods = map[state.Ref]map[string]*state.Object{}
+	for _, e := range w.alerts {
+		w.pods[e.findWorkload(w.objects)] = map[string]*state.Object{}
+	}
+	w.objects.EachCurrent(state.KindPod, func(pod state.Ref, o *state.Object) {
+		if pods := w.pods[workloadOf(pod, o)]; pods != nil && !o.Pod.Finished() {
+			pods[pod.Name] = o
 		}
-		if all[w] == nil {
-			all[w] = workloadPods{}
+	})
+	return w.pods[workload]
+}
+
+// beforeProbesEnded returns some pods. For one whose startup probe has only just succeeded, it returns the version before that.
+func (w *workloads) beforeProbesEnded(namespace string, pods map[string]*state.Object) (all []*state.Object) {
+	isProbing := func(c state.ContainerStatus) bool { return c.Probing }
+	for name, pod := range pods {
+		h, _ := w.objects.History(state.KindPod, namespace, name)
+		for during, earlier := range h.States() {
+			if during.To > time.Now().Unix()-probeLag && slices.ContainsFunc(earlier.Pod.Containers, isProbing) {
+				pod = earlier
+			}
 		}
-		all[w][pod.Name] = o
+		all = append(all, pod)
+	}
+	return all
+}
+
+// deletedPods returns the pods of a workload that have been deleted since a time, in Unix seconds. Each has Deleting set.
+func (w *workloads) deletedPods(workload state.Ref, since int64) (all []*state.Object) {
+	// The controller reports the loss of a pod a moment after its deletion.
+	const statusLag = 30
+	w.objects.EachEndedPod(workload.Namespace, since-statusLag, func(h *state.History) {
+		if last := h.Last(); last != nil && workloadOf(h.Ref, last) == workload {
+			deleted := *last
+			deleted.Deleting = h.Ended()
+			all = append(all, &deleted)
+		}
 	})
 	return all
 }
 
-// hasExitedSince reports whether a container of a pod has failed or was restarted after a time.
-func hasExitedSince(pod *state.Object, since time.Time) bool {
-	return slices.ContainsFunc(pod.Pod.Containers, func(c state.ContainerStatus) bool {
-		exit := c.Last
-		if c.Terminated != nil && c.Terminated.ExitCode != 0 {
-			exit = c.Terminated
-		}
-		return exit != nil && exit.Finished >= since.Unix()
-	})
+// node is a [health.Nodes].
+func (w *workloads) node(name string) *state.Object {
+	_, o, exists := w.objects.Current(state.KindNode, "", name)
+	switch {
+	case exists:
+		return o
+	case name == "" || w.objects.Unrecorded(state.KindNode) != nil:
+		return nil
+	default:
+		return health.DeletedNode()
+	}
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
@@ -82,7 +80,7 @@ func (w *wiring) wireAlerts() error {
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: w.evaluator, Objects: w.recorder, Store: w.kube.AlertStates, Notifiers: []alert.Notifier{notifier},
 		Recorder: history.NewWriter(w.recorder, silences), Companions: companions, Causes: causes, APIServerDown: w.plane.isDown,
-		Silenced: func(alert, annotations labels.Labels) bool { return silences.Find(alert, annotations) != nil },
+		Silences: silences,
 		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, w.log, w.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.

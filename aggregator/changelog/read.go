@@ -66,6 +66,21 @@ func (r *Recorder) EachCurrent(kind state.Kind, visit func(state.Ref, *state.Obj
 	}
 }
 
+// EachEndedPod calls visit with the history of each pod of a namespace that was deleted from its node at or after a time, in
+// Unix seconds, and is still in memory. The pods of a dead node stay there. visit must not keep the history, or call the recorder.
+func (r *Recorder) EachEndedPod(namespace string, since int64, visit func(*state.History)) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	pods := &state.Filter{Kinds: []state.Kind{state.KindPod}, Namespace: namespace}
+	for _, l := range r.nodes {
+		for _, e := range l.candidates(pods) {
+			if e.Ended() >= since {
+				visit(&e.History)
+			}
+		}
+	}
+}
+
 func (r *Recorder) lookup(kind state.Kind, n name) *entry {
 	if w := r.kinds[kind]; w != nil {
 		return w.objects[n]

@@ -13,6 +13,12 @@ import (
 // That keeps tenants from silencing an alert that is about them, but not for them.
 const ruleAnnotation = "silences"
 
+// An alert that counts several objects may name the pod and the node of one in these annotations. Their silences then cover it.
+const (
+	PodAnnotation  = "silenced_pod"
+	NodeAnnotation = "silenced_node"
+)
+
 // A selection is the alerts that a silence covers.
 type selection struct {
 	target state.Ref
@@ -32,10 +38,16 @@ func (x *Index) Find(alertLabels, annotations labels.Labels) *Silence {
 	var found *Silence
 	x.withLock(func() {
 		if len(x.namespaces) > 0 {
-			found = x.findOn(x.targetsOf(alertLabels, time.Now()), alertLabels, annotations)
+			found = x.findOn(x.targetsOf(alertLabels, annotations, time.Now()), alertLabels, annotations)
 		}
 	})
 	return found
+}
+
+// IsEmpty reports whether there are no silences.
+func (x *Index) IsEmpty() (isEmpty bool) {
+	x.withLock(func() { isEmpty = len(x.namespaces) == 0 })
+	return isEmpty
 }
 
 // findOn is like [Index.Find] for the silences of some targets.
@@ -70,8 +82,14 @@ func (s *Silence) outlasts(other *Silence) bool {
 }
 
 // targetsOf returns the cluster, the objects that an alert names, their owners and nodes, and the Namespace.
-func (x *Index) targetsOf(l labels.Labels, now time.Time) []state.Ref {
+func (x *Index) targetsOf(l, annotations labels.Labels, now time.Time) []state.Ref {
 	subjects := named(l)
+	if pod := annotations.Get(PodAnnotation); pod != "" {
+		subjects = append(subjects, state.Ref{Kind: state.KindPod, Namespace: l.Get("namespace"), Name: pod})
+	}
+	if node := annotations.Get(NodeAnnotation); node != "" {
+		subjects = append(subjects, state.Ref{Kind: state.KindNode, Name: node})
+	}
 	targets := append(slices.Clone(subjects), state.Ref{})
 	if namespace := l.Get("namespace"); namespace != "" {
 		targets = append(targets, state.Ref{Kind: state.KindNamespace, Name: namespace})

@@ -33,7 +33,7 @@ func (x *Index) StillCovers(earlier Silence, alertLabels, annotations labels.Lab
 			return
 		}
 		// The owners and the node of an unknown subject are assumed to be unchanged.
-		related := slices.ContainsFunc(named(alertLabels), x.isUnknown) || slices.Contains(x.targetsOf(alertLabels, now), earlier.Object)
+		related := slices.ContainsFunc(named(alertLabels), x.isUnknown) || slices.Contains(x.targetsOf(alertLabels, annotations, now), earlier.Object)
 		switch {
 		case !related:
 		case !x.isListed(earlier.Object):

@@ -31,8 +31,8 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: up of the job node-exporter covers only other machines"})
 
 		fail()
-		c.advance(800)
-		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", job="node-exporter"})`, 790, "1")
+		c.advance(1600)
+		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", job="node-exporter"})`, 1590, "1")
 	}, readLoads, evaluating(t, `{alert: Loaded, expr: 'node_load1{job="node-exporter"} > 5'}, {alert: Gone, expr: 'absent(up{job="node-exporter"})'}`))
 }
 

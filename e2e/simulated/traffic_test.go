@@ -106,10 +106,13 @@ func TestBadRolloutIsProblemUntilRollback(t *testing.T) {
 	})
 }
 
-func TestBadRolloutSendsOneAlert(t *testing.T) {
+func TestAlertsOfABadRollout(t *testing.T) {
 	t.Parallel()
-	for want, share := range map[string]float64{"WorkloadRolloutRegressed": 0.04, "WorkloadRequestsFailing": 0.3} {
-		t.Run(want, func(t *testing.T) {
+	for share, want := range map[float64][]string{
+		0.04: {"WorkloadRolloutRegressed web"},
+		0.3:  {"WorkloadRequestsFailing web", "WorkloadRolloutRegressed web"},
+	} {
+		t.Run(fmt.Sprint(share), func(t *testing.T) {
 			t.Parallel()
 			withScraping(t, func(c *churn) {
 				pods := c.release(1, "bbbbbbbb", requests, nil, "node-1")
@@ -126,8 +129,8 @@ func TestBadRolloutSendsOneAlert(t *testing.T) {
 						firing = append(firing, a.Labels.Get("alertname")+" "+a.Object.Name)
 					}
 				}
-				if !slices.Equal(firing, []string{want + " web"}) {
-					t.Errorf("got the alerts %q", firing)
+				if !slices.Equal(firing, want) {
+					t.Errorf("got the alerts %q, want %q", firing, want)
 				}
 				c.wantResponse(http.StatusOK, `"total":1,`, "/api/v1/problem/shop")
 			}, func(c *churn) { c.flags = append(c.flags, "--alerts") })

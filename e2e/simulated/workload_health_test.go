@@ -80,7 +80,7 @@ func (c *churn) wantProblemsInShop(want ...string) {
 	}
 }
 
-func TestEachIncidentOfAWorkloadIsReportedOnce(t *testing.T) {
+func TestIncidentsOfWorkloads(t *testing.T) {
 	t.Parallel()
 	withAlerts(t, func(c *churn) {
 		// The API server has a kind from its first object on.
@@ -110,11 +110,12 @@ func TestEachIncidentOfAWorkloadIsReportedOnce(t *testing.T) {
 		c.advance(1200)
 		c.wantFiring(
 			"700: Container app of pod shop/crashing has been restarted 3 times. It keeps exiting with code 3. No pod of Deployment crashing is ready.",
-			"700: No pod of Deployment shop/unready is ready.",
+			"700: No pod of Deployment shop/crashing is ready. Container app of pod crashing keeps exiting with code 3.",
+			"700: No pod of Deployment shop/unready is ready. Container app of pod unready runs, but is not ready.",
 			"720: HorizontalPodAutoscaler worker-by-queue of Deployment shop/worker fails. It cannot get its metric (FailedGetPodsMetric).",
 		)
 		c.wantProblemsInShop(
-			"crash_loop crashing [no_ready_pod] [ContainerCrashLooping] ",
+			"crash_loop crashing [no_ready_pod] [ContainerCrashLooping WorkloadDown] ",
 			"no_ready_pod unready [autoscaler_failing] [WorkloadDown] ",
 			"autoscaler_failing worker [] [AutoscalerFailing] no such metric",
 		)
@@ -161,16 +162,15 @@ func (l *crashLoop) step(c *churn) {
 	c.setWorkloadReady(l.name, !l.isBackingOff && !l.hasProbe)
 }
 
-func TestCrashLoopsSendOneMessage(t *testing.T) {
+func TestCrashLoopsSendBothAlerts(t *testing.T) {
 	t.Parallel()
 	withAlerts(t, func(c *churn) {
 		const start, end = 720, 1440
 		c.create(&apps.StatefulSet{ObjectMeta: c.oldInShop("other")})
 		c.create(&apps.DaemonSet{ObjectMeta: c.oldInShop("other")})
 		var loops []*crashLoop
-		// In some phases, a run of a minute resets the pending crash alert, which then fires after WorkloadDown has stopped waiting.
-		for run, phases := range map[int][]int{5: {5, 25, 55}, 30: {5, 25, 55}, 60: {5, 25}} {
-			for _, phase := range phases {
+		for _, run := range []int{5, 30, 60} {
+			for _, phase := range []int{5, 25, 55} {
 				for _, hasProbe := range []bool{true, false} {
 					name := fmt.Sprintf("app-%d-%d-%t", phase, run, hasProbe)
 					loops = append(loops, &crashLoop{name: name, next: start + phase, run: run, hasProbe: hasProbe})
@@ -187,8 +187,8 @@ func TestCrashLoopsSendOneMessage(t *testing.T) {
 				}
 			}
 		}
-		for _, names := range []string{"ContainerCrashLooping", "ContainerCrashLooping|WorkloadDown"} {
-			c.wantValue(`count(max_over_time(ALERTS{alertstate="firing", alertname=~"`+names+`"}[15m]))`, end-60, fmt.Sprint(len(loops)))
+		for _, name := range []string{"ContainerCrashLooping", "WorkloadDown"} {
+			c.wantValue(`count(max_over_time(ALERTS{alertstate="firing", alertname="`+name+`"}[15m]))`, end-60, fmt.Sprint(len(loops)))
 		}
 	})
 }

@@ -14,7 +14,7 @@
 # - Round a share in a description with printf. humanizePercentage alone prints four digits.
 # - Do not read ALERTS. It also has the alerts of tenants, and a false alert would keep itself firing.
 #
-# The alerts about the effects of a fault stay pending while another alert reports it; see ../incidents.go.
+# No alert about a workload waits for another. Some stay pending while their objects show that the fault is expected; see ../patience.go.
 # The package problems adds facts to some descriptions. e2e/simulated/testdata/troubles.yaml compares its checks with these rules.
 groups:
 - name: pods

@@ -213,7 +213,7 @@ func TestGaps(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			r.SetStatus(state.KindJob, s)
 		}
-		const failing = "[10,30) true the watch of kind Job was failing, so the states are the last known: timeout; "
+		const failing = "[10,30) true the API server was down or could not be read, so the states are the last known; "
 		if got, want := showGaps(r.Gaps(state.KindJob, since)), failing+"[-10,0) false forbidden; [40,41) false forbidden; "; got != want || r.Unrecorded(state.KindJob) == nil {
 			t.Errorf("while forbidden:\n got %s\nwant %s", got, want)
 		}

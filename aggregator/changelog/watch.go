@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -85,8 +86,7 @@ func (w *watch) setStatus(s Status, now int64) {
 		s.Since = w.status.Since
 	case failing:
 		s.Since = cmp.Or(s.Since, now)
-		reason := fmt.Sprintf("the watch of kind %s was failing, so the states are the last known: %s", w.kind, cut(s.Failing))
-		w.setFailures(append(w.failures, Gap{period.Period{From: s.Since, To: math.MaxInt64}, reason, true}))
+		w.setFailures(append(w.failures, Gap{period.Period{From: s.Since, To: math.MaxInt64}, coverage.WhyWatchFailed, true}))
 	case failed:
 		w.failures[len(w.failures)-1].To = now
 	}
@@ -134,6 +134,7 @@ func (w *watch) err() error {
 func (w *watch) gaps(p period.Period) (gaps []Gap) {
 	for _, g := range w.failures {
 		g.From, g.To = max(g.From, p.From), min(g.To, p.To)
+		g.Reason = coverage.WhyWatchFailed // A failure from an earlier release quotes the error.
 		if !g.Empty() {
 			gaps = append(gaps, g)
 		}

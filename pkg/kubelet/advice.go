@@ -61,9 +61,8 @@ func (c *Client) statusError(resp *Response) *Error {
 // unauthorizedAdvice explains status 401. A kubelet also returns it if its review of a token at the API server fails.
 func (c *Client) unauthorizedAdvice() string {
 	const settings = "the kubelet must accept it (authentication.webhook or an x509 client CA)"
-	sendsToken := c.token != nil || c.cfg.TokenFile != ""
 	switch {
-	case !sendsToken:
+	case !c.sendsToken():
 		return settings
 	case c.accepted.Load():
 		return "the token has worked before, so the API server, which checks it, is probably down or unreachable for the kubelet"
@@ -71,6 +70,8 @@ func (c *Client) unauthorizedAdvice() string {
 	// The process may have started during an outage.
 	return "the kubelet needs the API server to check a token; if the API server is up, " + settings
 }
+
+func (c *Client) sendsToken() bool { return c.token != nil || c.cfg.TokenFile != "" }
 
 // credential describes the credentials sent to the kubelet.
 func (c *Client) credential() string {

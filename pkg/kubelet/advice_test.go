@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -48,8 +49,10 @@ func TestOutageOfAPIServerIsNamed(t *testing.T) {
 				}
 				namesAPIServer := strings.Contains(err.Error(), "the API server")
 				namesSettings := strings.Contains(err.Error(), "authentication.webhook")
-				if namesAPIServer != c.namesAPIServer || namesSettings != c.namesSettings {
-					t.Errorf("got %q; want the API server: %t, the settings: %t", err, c.namesAPIServer, c.namesSettings)
+				// The error of the metrics is stored, so it must not blame the settings for an outage.
+				wantSettings := c.namesSettings && (errors.Is(err, summaryErr) || !c.hasToken)
+				if namesAPIServer != c.namesAPIServer || namesSettings != wantSettings {
+					t.Errorf("got %q; want the API server: %t, the settings: %t", err, c.namesAPIServer, wantSettings)
 				}
 			}
 		})

@@ -61,6 +61,11 @@ func (c *Client) metricsStatusError(path string, status int, body []byte) *Error
 			"(Helm value sources.kubeletMetrics)", firstLine(body))}
 	case http.StatusNotFound:
 		return &Error{Kind: Failed, Status: status, Err: fmt.Errorf("response %q: this kubelet has no %s", firstLine(body), path)}
+	case http.StatusUnauthorized:
+		// Results quote this error long after an outage. Wrong settings fail the summary too, whose error has the advice.
+		if c.sendsToken() {
+			return &Error{Kind: Unauthorized, Status: status, Err: errors.New("it could not verify the agent's token at the API server")}
+		}
 	}
 	return c.statusError(&Response{Status: status, Body: body})
 }

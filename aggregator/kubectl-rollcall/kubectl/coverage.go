@@ -14,8 +14,8 @@ import (
 // namedInRemark is the number of nodes that a remark names.
 const namedInRemark = 3
 
-// A coverage is the coverage of all requests that feed a report. Only this file and
-// lost.go turn it into words.
+// A coverage is the coverage of all requests that feed a report. Only this file, lost.go and
+// outage_remarks.go turn it into words.
 type coverage struct {
 	// current covers the newest values, and history all other data. The zero value of
 	// either lacks nothing.
@@ -153,6 +153,8 @@ func (c coverage) remarks(zone *time.Location) (lines []string) {
 	}
 	all := c.all()
 	lines = append(lines, lostRemarks(all, zone)...)
+	outages := extractOutages(&all)
+	lines = append(lines, outageRemarks(outages, zone)...)
 	lines = append(lines, unwatchedRemarks(all, zone)...)
 	if len(all.Uncollected) > 0 {
 		lacks := covered.Coverage{Uncollected: all.Uncollected}

@@ -59,7 +59,7 @@ func unwatchedRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 	return lines
 }
 
-// joinKinds joins the overlapping periods of different kinds that have the same reason, such as an outage of the API server.
+// joinKinds joins the overlapping periods of different kinds that have the same reason.
 func joinKinds(all []covered.Absence) (joined []covered.Absence) {
 	for _, u := range all {
 		i := slices.IndexFunc(joined, func(other covered.Absence) bool {

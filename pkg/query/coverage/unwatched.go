@@ -6,6 +6,10 @@ import (
 	"strings"
 )
 
+// WhyWatchFailed is the reason of the periods in which the watch of a kind was failing. It is the same for all kinds and
+// errors, so that an outage has one description. The aggregator's log has the errors.
+const WhyWatchFailed = "the API server was down or could not be read, so the states are the last known"
+
 // The reasons of unwatched periods whose Kind is the name of a metric, such as ALERTS.
 const (
 	WhyOnlyInMemory = "an aggregator keeps this metric only in memory, from its start and for up to a day"

@@ -1,0 +1,36 @@
+package kubectl
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+func TestOutageIsOnePlainLine(t *testing.T) {
+	const start = "The API server was down or could not be read from 1970-01-01 01:00:00 to 1970-01-01 01:10:00, so the states of that time are the last known"
+	failed := []covered.Absence{
+		{Kind: "Job", From: 3600, To: 4190, Why: covered.WhyWatchFailed},
+		{Kind: "Pod", From: 3602, To: 4200, Why: covered.WhyWatchFailed},
+	}
+	refused := func(from, to int64) []covered.Absence {
+		return []covered.Absence{{Source: "cadvisor", Node: "a", From: from, To: to, Why: "it failed", Err: "401"}}
+	}
+	for name, tt := range map[string]struct {
+		uncollected []covered.Absence
+		want        string
+	}{
+		"alone":                         {nil, start + "."},
+		"with a kubelet's refusal":      {refused(3700, 4230), start + ", and some metrics are missing."},
+		"with a refusal that continues": {refused(3700, 7200), start + ".\nA source is missing"},
+		"with an earlier refusal":       {refused(3500, 3590), start + ".\nA source is missing"},
+	} {
+		c := coverage{history: client.Coverage{Unwatched: failed, Uncollected: tt.uncollected}}
+		got, _, _ := strings.Cut(strings.Join(c.remarks(time.UTC), "\n"), ": ")
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -253,3 +253,17 @@ func TestAlertsArePostedIfMirrorFails(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyItsOwnSilenceStopsWatchdog(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		watchdog, other := withLabel(firing("", ""), "alertname", "Watchdog"), firing("shop", "cart")
+		home := state.Ref{Kind: state.KindNamespace, Name: "rollcall"}
+		m.index.Set(home, []silence.Silence{{ID: "s", Object: home, Scope: silence.OfCluster}})
+		m.update(1, 0, watchdog, other)
+		m.wantMuted(false, watchdog)
+		m.wantMuted(true, other)
+		m.index.Set(home, []silence.Silence{{ID: "s", Object: home, Scope: silence.OfCluster, Alert: "Watchdog"}})
+		m.update(1, 1, watchdog, other)
+		m.wantMuted(true, watchdog)
+	})
+}

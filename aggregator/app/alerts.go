@@ -2,6 +2,8 @@ package app
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
@@ -83,6 +85,7 @@ func (w *wiring) wireAlerts() error {
 		Silences: silences,
 		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, w.log, w.registry)
+	notifier.SetNames(func() notify.Names { return currentNames(manager, w.recorder) })
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
 	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, w.kube, w.plane)) }
@@ -100,6 +103,25 @@ func (w *wiring) wireAlerts() error {
 		loadErrors: func() []rule.Error { return w.plane.loadErrors(rules) },
 	}
 	return nil
+}
+
+// currentNames returns the namespaces and the alerting rules that the selectors of receivers can match.
+func currentNames(manager *alert.Manager, recorder *changelog.Recorder) notify.Names {
+	namespaces := map[string]bool{}
+	rules := map[string]bool{}
+	recorder.EachCurrent(state.KindNamespace, func(ref state.Ref, _ *state.Object) { namespaces[ref.Name] = true })
+	for _, g := range manager.Groups(nil) {
+		for _, r := range g.Rules {
+			if r.Alert != "" && r.Health != alert.Replaced {
+				rules[r.Alert] = true
+			}
+			for _, a := range r.Alerts { // A rule may give the label any value.
+				namespaces[a.Namespace()] = true
+			}
+		}
+	}
+	delete(namespaces, "")
+	return notify.Names{Namespaces: slices.Sorted(maps.Keys(namespaces)), Alerts: slices.Sorted(maps.Keys(rules))}
 }
 
 func unusableSources(rules *rule.Loader, manager *alert.Manager, kube Connection, plane controlPlane) unusable.Sources {

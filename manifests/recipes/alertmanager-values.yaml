@@ -8,6 +8,7 @@ replicaCount: 2
 podAntiAffinity: soft
 podDisruptionBudget:
   maxUnavailable: 1
+# Each replica claims a volume of the default StorageClass.
 persistence:
   size: 1Gi
 
@@ -29,7 +30,8 @@ extraSecretMounts:
 config:
   route:
     receiver: people
-    group_by: [cluster, alertname, namespace]
+    # A group is one incident in PagerDuty, and an open incident pages nobody again.
+    group_by: [cluster, alertname, namespace, workload_kind, workload, deployment, statefulset, daemonset, cronjob]
     group_wait: 30s
     repeat_interval: 4h
     routes:
@@ -43,10 +45,10 @@ config:
   inhibit_rules:
   - source_matchers: ['severity="critical"']
     target_matchers: ['severity=~"warning|info"']
-    equal: [cluster, alertname, namespace, pod, persistentvolumeclaim, node, instance]
+    equal: [cluster, alertname, namespace, workload, pod, persistentvolumeclaim, node, instance]
   - source_matchers: ['severity="warning"']
     target_matchers: ['severity="info"']
-    equal: [cluster, alertname, namespace, pod, persistentvolumeclaim, node, instance]
+    equal: [cluster, alertname, namespace, workload, pod, persistentvolumeclaim, node, instance]
   receivers:
   # NO NOTIFICATION IS SENT until you add slack_configs, email_configs or the like here.
   - name: people

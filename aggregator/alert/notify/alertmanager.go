@@ -127,6 +127,7 @@ func (a *alertmanager) run(ctx context.Context) {
 			}
 			sent, retry = nil, time.After(backoff(failures))
 			status.Error, outcome = err.Error(), "failed"
+			status.isPartial = isPartial(err)
 		}
 		a.status.Store(status)
 		a.outcomes.WithLabelValues("alertmanager", outcome).Inc()
@@ -187,21 +188,30 @@ func (a *alertmanager) post(ctx context.Context, v *view) error {
 	}
 	wg.Wait()
 	if !slices.Contains(errs, nil) {
-		return errs[0]
+		return errs[max(0, slices.IndexFunc(errs, isPartial))]
 	}
 	a.mirrorLog.Set(cmp.Or(mirrorErrs...))
 	a.unmirrored.Store(&omitted[slices.Index(errs, nil)])
 	return nil
 }
 
+// A partialRejection is the error of an Alertmanager that works, but rejects some alerts.
+type partialRejection struct{ error }
+
+func (p partialRejection) Unwrap() error { return p.error }
+
+func isPartial(err error) bool { return errors.As(err, new(partialRejection)) }
+
 // postAll sends v to one instance. It halves a rejected batch, so that an invalid alert does not keep the others out.
 func (a *alertmanager) postAll(ctx context.Context, client *http.Client, header http.Header, v *view) (rejected error) {
 	batches, splits := slices.Collect(slices.Chunk(v.alerts, batchSize)), 0
+	works := false
 	for len(batches) > 0 {
 		batch := batches[0]
 		batches = batches[1:]
 		err := postJSON(ctx, client, a.url, header, a.convert(batch, v.at))
 		if err == nil {
+			works = true
 			continue
 		}
 		if !mayConcernContent(err) {
@@ -217,6 +227,15 @@ func (a *alertmanager) postAll(ctx context.Context, client *http.Client, header 
 		}
 		batches = append(batches, batch[:len(batch)/2], batch[len(batch)/2:])
 		splits++
+	}
+	if rejected == nil {
+		return nil
+	}
+	if len(v.alerts) == 1 { // No other alert shows whether the instance works.
+		works = postJSON(ctx, client, a.url, header, []postedAlert{}) == nil
+	}
+	if works {
+		return partialRejection{rejected}
 	}
 	return rejected
 }

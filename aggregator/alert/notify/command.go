@@ -1,13 +1,16 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,23 +18,36 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 )
 
 const about = `
-Sends a test alert and its resolution to each receiver of direct messages.
+Sends a test alert to each receiver of direct messages, and to each Alertmanager.
 
-It prints the outcome for each receiver, and fails if a line of the file is invalid
-or a receiver fails. PagerDuty gets an incident of the severity info, and a
-heartbeat gets one request.
+It prints the outcome for each, and what each receiver matches today. It fails if a
+line of the file is invalid, a selector cannot match, or a destination fails.
+PagerDuty gets an incident of the severity info, and a heartbeat gets one request.
+The namespaces, rules and Alertmanagers are those of the aggregator in the same pod.
 
   kubectl -n rollcall exec deploy/rollcall-aggregator -- /rollcall-aggregator test-message`
 
-type testConfig struct{ file string }
+const (
+	defaultFile = "/etc/rollcall/notify"
+	testAlert   = "RollcallTest"
+)
+
+type testConfig struct {
+	file          string
+	alertmanagers []string
+	labels        map[string]string
+}
 
 // AddFlags implements [cli.Config].
 func (c *testConfig) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&c.file, "notify-file", "/etc/rollcall/notify", "file or directory with the URLs of receivers, one per line")
+	fs.StringVar(&c.file, "notify-file", defaultFile, "file or directory with the URLs of receivers, one per line")
+	fs.StringSliceVar(&c.alertmanagers, "alertmanager", nil, "URLs of Alertmanagers; by default the aggregator's, without their passwords")
+	fs.StringToStringVar(&c.labels, "labels", nil, "labels of the alert for Alertmanagers, to test a route, such as severity=critical,namespace=shop")
 }
 
 // Validate implements [cli.Config].
@@ -50,44 +66,142 @@ func Command() cli.Command {
 	c := &testConfig{}
 	return cli.Command{Name: "test-message", About: about, Config: c,
 		Run: func(ctx context.Context, _ *slog.Logger) error {
-			return sendTest(ctx, c.file, new(net.Dialer).DialContext, os.Stdout)
+			dial := new(net.Dialer).DialContext
+			running, err := fetchRouting(ctx, dial)
+			if err != nil {
+				fmt.Fprintf(os.Stdout, "Cannot read the namespaces, rules and Alertmanagers of an aggregator at %s: %v.\n", debugAddress, err)
+			}
+			return c.run(ctx, running, dial, os.Stdout)
 		}}
 }
 
-func sendTest(ctx context.Context, file string, dial dialFunc, out io.Writer) error {
-	now := time.Now().UTC().Truncate(time.Second)
-	a := &alert.Alert{
-		Labels:      labels.FromStrings("alertname", "RollcallTest", "severity", "info"),
+// run tests all destinations. running is nil if no aggregator was reached.
+func (c *testConfig) run(ctx context.Context, running *routing, dial dialFunc, out io.Writer) error {
+	cfg := &alert.Config{Alertmanagers: c.alertmanagers}
+	var current *Names
+	if running != nil {
+		current = &running.Names
+		cfg.AlertmanagerHeaders = running.HeadersDirectory
+		cfg.Labels = running.Labels
+		if len(cfg.Alertmanagers) == 0 {
+			cfg.Alertmanagers = running.Alertmanagers
+		}
+	}
+	var errs []error
+	_, err := os.Stat(c.file)
+	hasNoSecret := c.file == defaultFile && errors.Is(err, os.ErrNotExist)
+	if !hasNoSecret || len(cfg.Alertmanagers) == 0 {
+		errs = append(errs, testReceivers(ctx, c.file, current, dial, out))
+	}
+	return errors.Join(append(errs, c.testAlertmanagers(ctx, cfg, dial, out))...)
+}
+
+func newTestAlert() *alert.Alert {
+	return &alert.Alert{
+		Labels:      labels.FromStrings(labels.AlertName, testAlert, "severity", "info"),
 		Annotations: labels.FromStrings("summary", "This is a test message from Rollcall."),
-		State:       alert.Firing, FiredAt: now,
+		State:       alert.Firing, FiredAt: time.Now().UTC().Truncate(time.Second),
 	}
-	s := subjectOf(a, nil)
-	s.Severity = "info"
-	start := &message{At: now, subject: s, Firing: 1, Alerts: list([]*alert.Alert{a}, "")}
-	a.State, a.ResolvedAt = alert.Inactive, now
-	end := &message{At: now, subject: s, Ended: 1, Alerts: list([]*alert.Alert{a}, "")}
+}
 
-	test := func(r *receiver) error {
-		if r.kind == heartbeat {
-			return r.ping(ctx, dial)
-		}
-		if err := r.send(ctx, dial, start); err != nil {
-			return err
-		}
-		return r.send(ctx, dial, end)
-	}
-
+// testReceivers tests the receivers of a file. current is nil if the namespaces and rules are unknown.
+func testReceivers(ctx context.Context, file string, current *Names, dial dialFunc, out io.Writer) error {
 	receivers, err := readReceivers(file)
 	errs := []error{err}
+	known := cmp.Or(current, &Names{Alerts: builtinNames()})
+	for _, warning := range selectorWarnings(receivers, *known) {
+		errs = append(errs, errors.New(warning))
+	}
 	for _, r := range receivers {
 		if r.isLimited && len(r.matches) == 0 { // The error of the file names it.
 			continue
 		}
-		if err := test(r); err != nil {
+		if err := r.test(ctx, dial); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", r.name, err))
 			continue
 		}
 		fmt.Fprintf(out, "%s: sent\n", r.name)
+		if current == nil || r.kind == heartbeat {
+			continue
+		}
+		for _, line := range r.describeMatches(*current) {
+			fmt.Fprintf(out, "  %s\n", line)
+		}
+		if r.minLevel > alert.LevelNone {
+			fmt.Fprintf(out, "  only from the severity %s\n", r.minLevel)
+		}
 	}
 	return errors.Join(errs...)
+}
+
+func builtinNames() (names []string) {
+	for _, g := range slices.Concat(rule.Builtin(), rule.BuiltinOfScraping()) {
+		for _, r := range g.Rules {
+			names = append(names, r.Alert)
+		}
+	}
+	return names
+}
+
+// test sends the start and the end of the test alert, or one heartbeat.
+func (r *receiver) test(ctx context.Context, dial dialFunc) error {
+	if r.kind == heartbeat {
+		return r.ping(ctx, dial)
+	}
+	a := newTestAlert()
+	s := subjectOf(a, nil)
+	s.Severity = "info"
+	if err := r.send(ctx, dial, &message{At: a.FiredAt, subject: s, Firing: 1, Alerts: list([]*alert.Alert{a}, "")}); err != nil {
+		return err
+	}
+	a.State, a.ResolvedAt = alert.Inactive, a.FiredAt
+	return r.send(ctx, dial, &message{At: a.FiredAt, subject: s, Ended: 1, Alerts: list([]*alert.Alert{a}, "")})
+}
+
+// testAlertmanagers posts the test alert. It is left to expire, because Alertmanager does not report an alert that ends
+// within its group_wait.
+func (c *testConfig) testAlertmanagers(ctx context.Context, cfg *alert.Config, dial dialFunc, out io.Writer) error {
+	a := newTestAlert()
+	set := map[string]string{}
+	maps.Copy(set, cfg.Labels)
+	maps.Copy(set, a.Labels.Map())
+	maps.Copy(set, c.labels)
+	a.Labels = labels.FromMap(set)
+
+	var errs []error
+	for i, address := range cfg.Alertmanagers {
+		am, err := newAlertmanager(i+1, address, cfg, dial, nil, slog.New(slog.DiscardHandler))
+		if err != nil {
+			errs = append(errs, fmt.Errorf("--alertmanager: entry %d: %w", i+1, err))
+			continue
+		}
+		if err := am.post(ctx, &view{alerts: []alert.Alert{*a}, at: a.FiredAt}); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", am.name, err))
+			continue
+		}
+		fmt.Fprintf(out, "%s: sent\n", am.name)
+		if receivers := am.receiversOf(ctx, a.Labels); len(receivers) > 0 {
+			fmt.Fprintf(out, "  routed to %s; check that the message arrives there\n", strings.Join(receivers, ", "))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// receiversOf returns the names of the receivers to which Alertmanager routes an alert that it has. It returns nil if
+// they are unknown, because a proxy may allow only posts.
+func (a *alertmanager) receiversOf(ctx context.Context, l labels.Labels) (names []string) {
+	type routedAlert struct {
+		Labels    map[string]string
+		Receivers []struct{ Name string }
+	}
+	header, _ := readHeaders(a.headers) // The post has just read them.
+	api := &silencesAPI{newClient(a.dial, sendTimeout), header, a.url}
+	_ = eachListed(ctx, api, a.url, func(listed routedAlert) {
+		if maps.Equal(listed.Labels, l.Map()) {
+			for _, r := range listed.Receivers {
+				names = append(names, r.Name)
+			}
+		}
+	})
+	return names
 }

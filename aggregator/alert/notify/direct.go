@@ -46,6 +46,9 @@ type direct struct {
 	shared    sharedLedger
 	receivers []*receiver
 	fileError string
+	// warnings describes the selectors that cannot match, given names.
+	warnings []string
+	names    func() Names
 	// firstView is the time of the first view, and unmerged the newest view that the ledger lacks.
 	firstView time.Time
 	unmerged  *view
@@ -71,6 +74,7 @@ func newDirect(cfg alert.Config, store sharedstate.Store, silences *silence.Inde
 	d := &direct{
 		cfg: cfg, silences: silences, dial: dial, outcomes: outcomes, log: log, id: rand.Text()[:12], inbox: make(inbox, 1),
 		shared: sharedLedger{store: store, log: log}, sending: map[string]bool{}, results: make(chan result), retries: map[string]retries{},
+		names: noNames,
 	}
 	d.reload()
 	d.publish(newLedger())
@@ -122,6 +126,7 @@ func (d *direct) run(ctx context.Context) {
 // closed. It reports whether work remains, and when that is due.
 func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Duration, busy bool) {
 	d.reload()
+	d.checkSelectors()
 	if d.firstView.IsZero() {
 		d.firstView = d.unmerged.at
 	}
@@ -202,6 +207,16 @@ func (d *direct) reload() {
 	}
 }
 
+func (d *direct) checkSelectors() {
+	previous := d.warnings
+	d.warnings = selectorWarnings(d.receivers, d.names())
+	for _, warning := range d.warnings {
+		if !slices.Contains(previous, warning) {
+			d.log.Warn("a receiver's selector cannot match what it names", "cause", warning)
+		}
+	}
+}
+
 // claim claims the receivers for which messages are due, and renews the claims of the batches in progress.
 func (d *direct) claim(l *ledger) []batch {
 	now := time.Now()
@@ -260,12 +275,12 @@ func (d *direct) record(l *ledger) {
 }
 
 func (d *direct) publish(l *ledger) {
-	rep := &report{receivers: d.receivers}
+	rep := &report{receivers: d.receivers, problems: slices.Clone(d.warnings)}
 	if d.fileError != "" {
 		rep.destinations = append(rep.destinations, Status{Name: "receivers", Error: d.fileError})
 	}
 	for _, r := range d.receivers {
-		status := Status{Name: r.name, Waiting: len(l.waiting(r.id))}
+		status := Status{Name: r.name, Waiting: len(l.waiting(r.id)), isLimited: r.isLimited}
 		if state := l.Receivers[r.id]; state != nil {
 			status.Error = state.Error
 		}
@@ -286,9 +301,12 @@ func (d *direct) publish(l *ledger) {
 
 // unwanted returns the labels of the firing groups that reach no destination.
 func (d *direct) unwanted(l *ledger) (all []string) {
+	if len(d.cfg.Alertmanagers) > 0 {
+		return nil
+	}
 	for _, g := range l.Groups {
 		isFiring := len(g.Firing) > 0 && !g.allSilenced(alert.LevelNone)
-		if isFiring && len(d.cfg.Alertmanagers) == 0 && isUnwanted(d.receivers, g.subject) {
+		if isFiring && !g.isIncident() && isUnwanted(d.receivers, g.subject) {
 			all = append(all, labels.FromMap(g.Labels).String())
 		}
 	}

@@ -34,7 +34,8 @@ const (
 	maxName = 100
 )
 
-// A group holds the reported alerts of one rule in one namespace. Its times are Unix seconds.
+// A group holds the reported alerts of one rule in one namespace, or only those of one workload: see incident.go. Its
+// times are Unix seconds.
 type group struct {
 	subject
 	// Firing and Ended are keyed by fingerprint. Ended has the time of the end.
@@ -48,6 +49,8 @@ type group struct {
 	ReportedByLevel map[alert.Level]int64 `json:"reportedByLevel,omitempty"`
 	// Refused has the time at which a receiver refused a message for good, by the receiver's ID.
 	Refused map[string]int64 `json:"refused,omitempty"`
+	// Opened is when the incident of a workload was last opened. Aggregators up to release 0.6 drop it.
+	Opened int64 `json:"opened,omitempty"`
 }
 
 func (g *group) noteRefusal(receiver string, at time.Time) {
@@ -135,6 +138,8 @@ type merge struct {
 	labelBytes int
 	// untracked counts the firing alerts that exceed the ledger's limits.
 	untracked int
+	// incidents has the key of the workload's incident, by the fingerprints of the alerts that have one.
+	incidents map[string]string
 }
 
 func (m *merge) apply(alerts []alert.Alert) {
@@ -153,15 +158,14 @@ func (m *merge) apply(alerts []alert.Alert) {
 			continue
 		}
 		s := subjectOf(a, m.cfg.Labels)
-		if m.Groups[s.Key] == nil {
-			if len(m.Groups) >= maxGroups {
-				m.untracked++
-				continue
-			}
-			m.Groups[s.Key] = &group{subject: s, Firing: map[string]record{}, Ended: map[string]int64{}}
+		if m.Groups[s.Key] == nil && len(m.Groups) >= maxGroups {
+			m.untracked++
+			continue
 		}
+		m.group(s)
 		members[s.Key] = append(members[s.Key], a)
 	}
+	m.assignIncidents(members)
 	for _, key := range slices.Sorted(maps.Keys(m.Groups)) {
 		g := m.Groups[key]
 		g.addLevels(m.minLevels())
@@ -203,6 +207,7 @@ func subjectOf(a *alert.Alert, external map[string]string) subject {
 func (m *merge) start(g *group, alerts []*alert.Alert) {
 	var started, resuming, others []*alert.Alert
 	loading := m.silences.Loading()
+	reported := g.reportedSiblings(alerts)
 	for _, a := range alerts {
 		id := fingerprint(a.Labels)
 		r, known := g.Firing[id]
@@ -265,7 +270,11 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			m.records++
 			asFiring := *a
 			asFiring.State, asFiring.ResolvedAt = alert.Firing, time.Time{}
-			started = append(started, &asFiring)
+			if key, _ := siblingKeyOf(a); reported[key] {
+				others = append(others, &asFiring)
+			} else {
+				started = append(started, &asFiring)
+			}
 		}
 	}
 	m.reportFiring(g, m.withResumed(g, started, resuming), others)
@@ -322,6 +331,6 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 		}
 	}
 	if len(resolved)+len(vanished) > 0 {
-		m.reportEnds(g, resolved, vanished, firing, wasSilenced)
+		m.reportEnds(g, ending{resolved, vanished, firing, wasSilenced})
 	}
 }

@@ -73,15 +73,18 @@ func (h *heartbeats) beat(ctx context.Context, evaluating func() error) {
 	h.report.Store(rep)
 }
 
-// checkDelivery returns an error if there is no destination, or one has been failing for maxFailure.
+// checkDelivery returns an error if there is no destination, or one has been failing for maxFailure. Limited receivers
+// count only if no destination works, so that one team cannot stop the heartbeat of the cluster.
 func (h *heartbeats) checkDelivery() (err error) {
 	destinations := h.destinations()
 	if len(destinations) == 0 {
 		err = errors.New("there is no receiver or Alertmanager for alerts")
 	}
+	works := func(d Status) bool { return d.Error == "" || d.isPartial }
+	anyWorks := slices.ContainsFunc(destinations, works)
 	failingSince := map[string]time.Time{}
 	for _, d := range destinations {
-		if d.Error == "" {
+		if works(d) || (d.isLimited && anyWorks) {
 			continue
 		}
 		since, failedBefore := h.failingSince[d.Name]
@@ -111,7 +114,8 @@ func (h *heartbeats) requestAll(ctx context.Context, receivers []*receiver) {
 	lastErrors := map[string]string{}
 	for i, r := range receivers {
 		fate := outcomeSent
-		if err := errs[i]; err != nil {
+		// A service that limits the rate gets enough requests from other aggregators.
+		if err := errs[i]; err != nil && !errors.Is(err, errRateLimited) {
 			fate = outcomeFailed
 			lastErrors[r.id] = err.Error()
 			if err.Error() != h.lastErrors[r.id] {

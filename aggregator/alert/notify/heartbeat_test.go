@@ -152,9 +152,84 @@ func TestNoHeartbeatWithoutAReceiver(t *testing.T) {
 
 func TestTestMessageSendsOneHeartbeat(t *testing.T) {
 	server := &mock{}
-	err := sendTest(t.Context(), receiversFile(t, beatURL+"\n  header: Authorization: Bearer secret"), server.dial, io.Discard)
+	err := testReceivers(t.Context(), receiversFile(t, beatURL+"\n  header: Authorization: Bearer secret"), nil, server.dial, io.Discard)
 	got := server.take()
 	if err != nil || len(got) != 1 || got[0].Header.Get("Authorization") != "Bearer secret" {
 		t.Errorf("got the requests %v and the error %v", got, err)
 	}
+}
+
+func TestHeartbeatAndLimitedReceivers(t *testing.T) {
+	team := limitedTo(`{namespace="shop"}`)
+	for name, tt := range map[string]struct {
+		urls  string
+		beats int
+	}{
+		"beside a receiver that works": {team + "http://main.localhost/\n", 20},
+		"as the only destination":      {team, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withHeartbeat(t, tt.urls+beatURL, func(b *beating) {
+				b.setDown(hookAddress)
+				b.expectBeats(20, tt.beats, firing("shop", "a"))
+			})
+		})
+	}
+}
+
+func TestHeartbeatAndRejectedAlerts(t *testing.T) {
+	both := []string{"poison", "other"}
+	for name, tt := range map[string]struct {
+		rejected string
+		pods     []string
+		stops    bool
+	}{
+		"one of two":     {"poison", both, false},
+		"the only alert": {"poison", both[:1], false},
+		"all alerts":     {"Crash", both, true},
+		"all requests":   {"", both[:1], true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := &mock{respond: func(body string) int {
+					if strings.Contains(body, tt.rejected) {
+						return http.StatusBadRequest
+					}
+					return http.StatusOK
+				}}
+				n := startNotifier(t, alert.Config{Alertmanagers: []string{"http://127.0.0.1:9093"}, Dial: server.dial}, nil)
+				var alerts []alert.Alert
+				for _, pod := range tt.pods {
+					alerts = append(alerts, firing("shop", pod))
+				}
+				n.Notify(alerts)
+				h := &heartbeats{destinations: n.alertDestinations}
+				var err error
+				for range 2 {
+					time.Sleep(maxFailure)
+					err = h.checkDelivery()
+				}
+				if (err != nil) != tt.stops || n.Destinations()[0].Error == "" {
+					t.Errorf("got the error %v and the destinations %+v", err, n.Destinations())
+				}
+			})
+		})
+	}
+}
+
+func TestWarningsOfARunningAggregator(t *testing.T) {
+	withHeartbeat(t, limitedTo(`{namespace="Shop"}`)+beatURL, func(b *beating) {
+		b.set(func() { b.body = "OK (not found)" })
+		b.expectBeats(20, 20)
+		b.expectOnPage("heartbeat-2: the service has no check")
+		b.expectOnPage("webhook-1: match 1: no namespace can have")
+		if n := strings.Count(b.log.String(), "selector cannot match"); n != 1 {
+			t.Errorf("the log has %d warnings of the selector", n)
+		}
+
+		write(t, b.file, limitedTo(`{namespace="shop"}`)+beatURL)
+		b.set(func() { b.body = "OK (rate limited)" })
+		b.expectBeats(2, 2)
+		b.expectOnPage("{[] ")
+	})
 }

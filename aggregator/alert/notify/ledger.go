@@ -53,6 +53,14 @@ func (l *ledger) delivery(id string) *delivery {
 	return l.Receivers[id]
 }
 
+// group returns the group with a subject, and adds it if it is new.
+func (l *ledger) group(s subject) *group {
+	if l.Groups[s.Key] == nil {
+		l.Groups[s.Key] = &group{subject: s, Firing: map[string]record{}, Ended: map[string]int64{}}
+	}
+	return l.Groups[s.Key]
+}
+
 // waiting returns the messages that a receiver lacks, oldest first.
 func (l *ledger) waiting(id string) []*message {
 	return slices.DeleteFunc(slices.Clone(l.Outbox), func(m *message) bool { return !slices.Contains(m.To, id) })

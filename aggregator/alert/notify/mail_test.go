@@ -124,7 +124,7 @@ func TestMail(t *testing.T) {
 func TestMailServerHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &mock{hanging: map[string]bool{"mail.localhost:25": true}}
-		err := sendTest(t.Context(), receiversFile(t, "smtp://mail.localhost?from=a@example.com&to=b@example.com"), server.dial, io.Discard)
+		err := testReceivers(t.Context(), receiversFile(t, "smtp://mail.localhost?from=a@example.com&to=b@example.com"), nil, server.dial, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), "did not respond") {
 			t.Error(err)
 		}

@@ -84,9 +84,9 @@ func (m *message) hasReached(receiver string, recipient int) bool {
 
 // A subject names a group of alerts.
 type subject struct {
-	// Key is a hash of Labels, and PagerDuty's key of the incident.
+	// Key is derived from Labels, and is PagerDuty's key of the incident.
 	Key string `json:"key"`
-	// Labels are alertname, namespace, and those of --alert-labels.
+	// Labels are alertname, namespace, and those of --alert-labels. The incident of a workload also has workload.
 	Labels map[string]string `json:"labels"`
 	// Severity is the highest of the alerts.
 	Severity string `json:"severity,omitempty"`

@@ -146,6 +146,14 @@ func TestSilencesInAlertmanager_Slow(t *testing.T) {
 	m.post(index, true, silenced, loud, inhibited, watchdog, withSeverity(firing("bank", "helper"), "none"))
 	m.expect("/people loud", "/heartbeat dog")
 
+	var out strings.Builder
+	test := &testConfig{labels: map[string]string{"pod": "test"}}
+	err = test.testAlertmanagers(t.Context(), &alert.Config{Alertmanagers: []string{m.url}}, new(net.Dialer).DialContext, &out)
+	if err != nil || !strings.Contains(out.String(), "routed to people") {
+		t.Errorf("test-message returned %v and printed %q", err, &out)
+	}
+	m.expect("/people test")
+
 	// Alertmanager has lost its disk. Another sender has the same alert with one more label.
 	m = run()
 	m.post(nil, false, withLabel(silenced, "sender", " of Loki"))

@@ -45,6 +45,8 @@ type Notifier struct {
 	// direct and heartbeats are nil without a file of receivers.
 	direct     *direct
 	heartbeats *heartbeats
+	cfg        alert.Config
+	names      func() Names
 }
 
 // New returns a Notifier for the destinations in cfg. The aggregators of a cluster share store. If
@@ -58,7 +60,7 @@ func New(cfg alert.Config, store sharedstate.Store, silences *silence.Index, log
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	n := &Notifier{}
+	n := &Notifier{cfg: cfg, names: noNames}
 	for i, text := range cfg.Alertmanagers {
 		a, err := newAlertmanager(i+1, text, &cfg, dial, outcomes, log)
 		if err != nil {
@@ -78,6 +80,17 @@ func New(cfg alert.Config, store sharedstate.Store, silences *silence.Index, log
 		n.heartbeats.report.Store(&report{})
 	}
 	return n, nil
+}
+
+func noNames() Names { return Names{} }
+
+// SetNames sets the source of the names against which selectors are checked. It must be called before [Notifier.Run].
+// names may be called concurrently.
+func (n *Notifier) SetNames(names func() Names) {
+	n.names = names
+	if n.direct != nil {
+		n.direct.names = names
+	}
 }
 
 // Notify implements [alert.Notifier].
@@ -155,6 +168,11 @@ type Status struct {
 	// Error is the cause of the last failure. It is empty after a success, and while a receiver refuses only
 	// certain messages.
 	Error string `json:"error,omitempty"`
+
+	// isLimited is set for a receiver with the option match.
+	isLimited bool
+	// isPartial is set if Error concerns only some alerts.
+	isPartial bool
 }
 
 // Destinations returns the status of all Alertmanagers, receivers and heartbeats.
@@ -188,9 +206,11 @@ func (n *Notifier) Page() obs.Page {
 	type page struct {
 		obs.Problems `json:"problems"`
 		Destinations []Status `json:"destinations"`
+		Routing      routing  `json:"routing"`
 	}
 	return obs.Page{Name: "notifications", Title: "Alertmanagers and receivers of messages", Data: func() any {
 		p := page{Problems: obs.Problems{}, Destinations: n.Destinations()}
+		p.Routing = routing{Names: n.names(), Alertmanagers: n.Alertmanagers(), HeadersDirectory: n.cfg.AlertmanagerHeaders, Labels: n.cfg.Labels}
 		for _, s := range p.Destinations {
 			if s.Error != "" {
 				p.Problems = append(p.Problems, s.Name+": "+s.Error)

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -73,9 +74,24 @@ func (r *receiver) send(ctx context.Context, dial dialFunc, m *message) error {
 	return postJSON(ctx, client, r.url, r.header, newWebhookPayload(m, r.name))
 }
 
+var errRateLimited = errors.New("the service ignored the request, because it gets too many; try again in a minute")
+
 // ping requests the URL of a heartbeat. GET is the method that Healthchecks, Dead Man's Snitch and Uptime Kuma all accept.
 func (r *receiver) ping(ctx context.Context, dial dialFunc) error {
-	return exchange(ctx, newClient(dial, sendTimeout), http.MethodGet, r.url, r.header, nil)
+	response, err := send(ctx, newClient(dial, sendTimeout), http.MethodGet, r.url, r.header, nil)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	// Healthchecks.io reports these failures with the status 200: https://healthchecks.io/docs/http_api/
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReason))
+	switch strings.TrimSpace(string(body)) {
+	case "OK (not found)":
+		return errors.New("the service has no check with this URL, so nothing watches the cluster")
+	case "OK (rate limited)":
+		return errRateLimited
+	}
+	return nil
 }
 
 // parseReceiver parses a URL. Its errors do not quote it.

@@ -84,7 +84,7 @@ func TestErrorsOmitTheURL(t *testing.T) {
 		"redirects are not followed":             {status: 302},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			err := sendTest(t.Context(), receiversFile(t, "http://secret:secret@secret.localhost/secret?secret"), server.dial, io.Discard)
+			err := testReceivers(t.Context(), receiversFile(t, "http://secret:secret@secret.localhost/secret?secret"), nil, server.dial, io.Discard)
 			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 				t.Errorf("got %v, want %q", err, want)
 			}
@@ -112,7 +112,7 @@ func TestOptionsOfReceivers(t *testing.T) {
 			server := &mock{}
 			file := receiversFile(t, c.text)
 			receivers, _ := readReceivers(file)
-			err := sendTest(t.Context(), file, server.dial, io.Discard)
+			err := testReceivers(t.Context(), file, nil, server.dial, io.Discard)
 			if (err == nil) != (c.err == "") || err != nil && (!strings.Contains(err.Error(), c.err) || strings.Contains(err.Error(), "secret")) {
 				t.Errorf("got the error %v, want %q", err, c.err)
 			}

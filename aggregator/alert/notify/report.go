@@ -81,82 +81,124 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 		return
 	}
 	for _, level := range m.minLevels() {
-		news := atLeast(level, started)
-		all := slices.Concat(news, atLeast(level, others))
-		remind := len(all) > 0 && m.since(g.ReportedByLevel[level]) >= remindAfter
-		if remind || len(news) > 0 {
+		news := len(atLeast(level, started))
+		isFiring := news+len(atLeast(level, others)) > 0
+		remind := isFiring && m.since(g.ReportedByLevel[level]) >= remindAfter
+		if remind || news > 0 {
 			g.noteReport(level, m.now)
 		}
-		var needAll, needNews []string
-		for _, r := range m.receivers {
-			told := slices.Contains(g.Told, r.id)
-			refusedAt, refused := g.Refused[r.id]
-			repeat := refused && m.since(refusedAt) >= groupInterval && !m.waits(g, r.id)
-			switch {
-			case r.minLevel != level || len(all) == 0 || !r.wants(g.subject):
-			case !told || remind || repeat:
-				needAll = append(needAll, r.id)
-				delete(g.Refused, r.id)
-				if !told {
-					g.Told = append(g.Told, r.id)
-				}
-			case len(news) > 0:
-				needNews = append(needNews, r.id)
+		for _, au := range m.audiences(g, level) {
+			if au.isPagerDuty || !g.isIncident() {
+				m.reportFiringTo(au, g, started, others, remind)
 			}
 		}
-		msg := g.newMessage(level)
-		m.report(msg, needAll, nil, all, len(all))
-		m.report(msg, needNews, nil, all, len(news))
 	}
 }
 
-// reportEnds reports the alerts that were resolved or have vanished. vanished is keyed by fingerprint. wasSilenced
-// is set if all alerts of the group were silenced.
-func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[string]record, firing []*alert.Alert, wasSilenced bool) {
-	for _, level := range m.minLevels() {
-		to := slices.DeleteFunc(slices.Clone(g.Told), func(id string) bool { return m.receiver(id).minLevel != level })
-		if len(g.Firing) == 0 { // A receiver may have got the start before its lowest level was raised.
-			level = alert.LevelNone
-		}
-		// A receiver may have been limited since the start. An incident of PagerDuty would otherwise stay open for good.
-		to = slices.DeleteFunc(to, func(id string) bool {
-			r := m.receiver(id)
-			closesIncident := r.kind == pagerDuty && len(g.Firing) == 0
-			return !r.wants(g.subject) && !closesIncident
-		})
-		var gone []listedAlert
-		for _, id := range slices.Sorted(maps.Keys(vanished)) {
-			if r := vanished[id]; r.reaches(level) {
-				gone = append(gone, listedAlert{
-					Status: status(false), Labels: r.Labels, Annotations: map[string]string{},
-					StartsAt: time.Unix(r.Fired, 0).UTC(), EndsAt: m.at(), Fingerprint: id,
-				})
+func (m *merge) reportFiringTo(au audience, g *group, started, others []*alert.Alert, remind bool) {
+	news := au.filter(started)
+	all := slices.Concat(news, au.filter(others))
+	var needAll, needNews []string
+	for _, r := range m.receivers {
+		told := slices.Contains(g.Told, r.id)
+		refusedAt, refused := g.Refused[r.id]
+		repeat := refused && m.since(refusedAt) >= groupInterval && !m.waits(g, r.id)
+		switch {
+		case !au.includes(r) || len(all) == 0 || !r.wants(g.subject):
+		case !told || remind || repeat:
+			needAll = append(needAll, r.id)
+			delete(g.Refused, r.id)
+			if !told {
+				g.Told = append(g.Told, r.id)
 			}
+		case len(news) > 0:
+			needNews = append(needNews, r.id)
 		}
-		ended := atLeast(level, resolved)
-		msg := g.newMessage(level)
-		msg.Ended = len(ended) + len(gone)
-		if msg.Ended == 0 {
-			continue
-		}
-		g.noteReport(level, m.now)
-		// As in Alertmanager, the group ends with its last alert that is not silenced. Only webhooks get the ends of
-		// single alerts while all are silenced.
-		if wasSilenced && g.allSilenced(level) {
-			to = m.webhooksAmong(to)
-			msg.Firing = g.count(level)
-		}
-		m.report(msg, to, gone, slices.Concat(ended, atLeast(level, firing)), len(ended))
-		if msg.Firing == 0 {
-			// A webhook still needs the ends of the silenced alerts.
-			g.Told = slices.DeleteFunc(g.Told, func(id string) bool {
-				return slices.Contains(to, id) && (m.receiver(id).kind != webhook || g.count(level) == 0)
-			})
+	}
+	msg := au.partOf(g).newMessage(au.minLevel)
+	m.report(msg, needAll, nil, all, len(all))
+	m.report(msg, needNews, nil, all, len(news))
+}
+
+// An ending is what one merge has ended in a group.
+type ending struct {
+	resolved []*alert.Alert
+	// vanished is keyed by fingerprint.
+	vanished map[string]record
+	// firing has the remaining alerts that are not silenced.
+	firing []*alert.Alert
+	// wasSilenced is set if all alerts of the group were silenced.
+	wasSilenced bool
+}
+
+// reportEnds reports the alerts that were resolved or have vanished.
+func (m *merge) reportEnds(g *group, e ending) {
+	for _, level := range m.minLevels() {
+		for _, au := range m.audiences(g, level) {
+			m.reportEndsTo(au, g, e)
 		}
 	}
 	if len(g.Firing) == 0 {
 		g.Told, g.Refused = nil, nil
 	}
+}
+
+func (m *merge) reportEndsTo(au audience, g *group, e ending) {
+	part := au.partOf(g)
+	isOver := len(part.Firing) == 0
+	// A receiver may have been limited since the start. An incident of PagerDuty would otherwise stay open for good.
+	closesIncident := au.isPagerDuty && isOver
+	to := slices.DeleteFunc(slices.Clone(g.Told), func(id string) bool {
+		r := m.receiver(id)
+		return !au.includes(r) || (!r.wants(g.subject) && !closesIncident)
+	})
+	firing := au.filter(e.firing)
+	if isOver {
+		// A receiver may have got the start before its lowest level was raised, or from an aggregator of an earlier release.
+		au = audience{minLevel: alert.LevelNone}
+	}
+	level := au.minLevel
+	ended := au.filter(e.resolved)
+	gone := m.listVanished(au, e.vanished)
+	msg := part.newMessage(level)
+	msg.Ended = len(ended) + len(gone)
+	if msg.Ended == 0 || len(to) == 0 {
+		return
+	}
+	// A webhook may lack the siblings of an ended alert, and would take the workload for healthy.
+	successors, others, allContinue := successorsOf(ended, firing)
+	if allContinue && len(gone) == 0 {
+		to = m.webhooksAmong(to)
+		g.Reported = m.now.Unix() // The reminder stays due.
+	} else {
+		g.noteReport(level, m.now)
+	}
+	// As in Alertmanager, the group ends with its last alert that is not silenced. Only webhooks get the ends of
+	// single alerts while all are silenced.
+	if e.wasSilenced && part.allSilenced(level) {
+		to = m.webhooksAmong(to)
+		msg.Firing = part.count(level)
+	}
+	m.report(msg, to, gone, slices.Concat(ended, successors, others), len(ended)+len(successors))
+	if msg.Firing == 0 {
+		// A webhook still needs the ends of the silenced alerts.
+		g.Told = slices.DeleteFunc(g.Told, func(id string) bool {
+			return slices.Contains(to, id) && (m.receiver(id).kind != webhook || part.count(level) == 0)
+		})
+	}
+}
+
+// listVanished converts the records that an audience gets.
+func (m *merge) listVanished(au audience, vanished map[string]record) (listed []listedAlert) {
+	for _, id := range slices.Sorted(maps.Keys(vanished)) {
+		if r := vanished[id]; r.reaches(au.minLevel) && au.elsewhere[id] == "" {
+			listed = append(listed, listedAlert{
+				Status: status(false), Labels: r.Labels, Annotations: map[string]string{},
+				StartsAt: time.Unix(r.Fired, 0).UTC(), EndsAt: m.at(), Fingerprint: id,
+			})
+		}
+	}
+	return listed
 }
 
 // at returns the time of the messages.

@@ -1,0 +1,127 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+)
+
+const pagerURL = "pagerduty+http://pd.localhost/integration/" + routingKey + "/enqueue"
+
+// podOf returns the alert of a pod of a Deployment in the namespace shop.
+func podOf(workload, pod string) alert.Alert {
+	a := firing("shop", workload+"-"+pod)
+	a.Annotations = labels.FromStrings(alert.WorkloadAnnotation, "Deployment/"+workload)
+	return a
+}
+
+// A pager has the incidents that the events of a cluster have opened.
+type pager struct {
+	*cluster
+	// open has the workload of each open incident by its key, or "shared".
+	open  map[string]string
+	pages int
+}
+
+func (p *pager) expect(pages int, open ...string) {
+	p.t.Helper()
+	for _, r := range p.take() {
+		e := decode[pagerDutyEvent](p.t, r)
+		switch {
+		case e.Action == "resolve":
+			delete(p.open, e.DedupKey)
+		case p.open[e.DedupKey] == "":
+			p.pages++
+			p.open[e.DedupKey] = "shared"
+			if _, name, found := strings.Cut(e.Payload.Summary, "workload=Deployment/"); found {
+				p.open[e.DedupKey] = strings.TrimSuffix(name, ")")
+			}
+		}
+	}
+	got := slices.Sorted(maps.Values(p.open))
+	if p.pages != pages || !slices.Equal(got, open) {
+		p.t.Fatalf("got %d pages and the incidents %q, want %d and %q", p.pages, got, pages, open)
+	}
+}
+
+func TestIncidents(t *testing.T) {
+	for name, test := range map[string]func(*pager){
+		"each workload has its own": func(p *pager) {
+			cart, bare := podOf("cart", "1"), firing("shop", "bare")
+			pay := withLabel(withLabel(firing("shop", ""), "workload_kind", "Deployment"), "workload", "pay")
+			p.evaluate(2, cart)
+			p.expect(1, "cart")
+			p.restart(0, 1)
+			p.evaluate(2, cart, pay, bare)
+			p.expect(3, "cart", "pay", "shared")
+			bare = resolved(bare)
+			p.evaluate(2, cart, pay, bare)
+			p.expect(3, "cart", "pay")
+			p.evaluate(2, resolved(cart), pay, bare)
+			p.expect(3, "pay")
+			p.evaluate(10) // The alert vanishes.
+			p.expect(3)
+		},
+		"it outlasts the pods": func(p *pager) {
+			first := podOf("cart", "1")
+			p.evaluate(2, first)
+			second := podOf("cart", "2")
+			p.evaluate(2, resolved(first), second)
+			p.expect(1, "cart")
+			second.Annotations = labels.EmptyLabels()
+			p.evaluate(2, resolved(second))
+			p.expect(1)
+		},
+		// Without the annotation, the ledger is as release 0.6 writes it.
+		"the incident of an earlier release closes with its own alerts": func(p *pager) {
+			p.evaluate(2, firing("shop", "cart-1"))
+			cart, pay := podOf("cart", "1"), podOf("pay", "1")
+			p.evaluate(2, cart)
+			p.expect(1, "shared")
+			p.evaluate(2, cart, pay)
+			p.expect(2, "pay", "shared")
+			p.evaluate(2, resolved(cart), pay)
+			p.expect(2, "pay")
+		},
+		"a burst shares one, and a later workload has its own": func(p *pager) {
+			var alerts []alert.Alert
+			want := []string{"shared"}
+			for i := range 1000 {
+				name := fmt.Sprintf("w%03d", i)
+				alerts = append(alerts, podOf(name, "1"))
+				if i < maxBurst {
+					want = append(want, name)
+				}
+			}
+			p.evaluate(int(burstWindow.Minutes())+1, alerts...)
+			p.expect(maxBurst+1, want...)
+			alerts = append(alerts, podOf("x", "1"))
+			p.evaluate(1, alerts...)
+			p.expect(maxBurst+2, append(want, "x")...)
+			for i, a := range alerts {
+				alerts[i] = resolved(a)
+			}
+			p.evaluate(2, alerts...)
+			p.expect(maxBurst + 2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, pagerURL, func(c *cluster) { test(&pager{cluster: c, open: map[string]string{}}) })
+		})
+	}
+}
+
+func TestOtherReceiversGetOneMessageForSeveralWorkloads(t *testing.T) {
+	inCluster(t, pagerURL+"\n"+hookURL, func(c *cluster) {
+		c.evaluate(2, podOf("cart", "1"), podOf("pay", "1"))
+		if got, want := c.titlesByHost(), "hook: [FIRING:2] Crash in shop; pd: ; pd: "; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}

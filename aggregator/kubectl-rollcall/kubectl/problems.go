@@ -26,7 +26,7 @@ func newProblems(o *options) *cobra.Command {
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops,\n" +
 			"workloads without a ready pod, failing requests and autoscalers, OOM kills,\n" +
 			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.\n\n" +
-			"With --fail-on, the exit status is 2 if there is such a problem. It is 1 if none\nwas found, but nodes are missing or a check other than throttling is incomplete.",
+			"With --fail-on, the exit status is 2 if there is such a problem. It is 1 if none\nwas found, but nodes are missing or a check that can find one is incomplete.\nThe check of throttling does not count.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if failOn != "" && o.watch {
 				return errors.New("--fail-on cannot be combined with --watch")

@@ -103,6 +103,8 @@ func (w *wiring) wireFleet(context.Context) error {
 	}
 	if !cfg.Standalone {
 		w.fleet.Cache = fleet.NewCache(w.fleet, w.snapshot.Sampled)
+	}
+	if w.fleet.Cache != nil {
 		w.run(func(ctx context.Context) { w.fleet.Cache.Run(ctx, members.search.thenSlots(w.snapshot)) })
 	}
 	shares, err := cfg.shares()

@@ -46,6 +46,8 @@ type Alert struct {
 	// Expr and Interval are those of the rule.
 	Expr     string
 	Interval time.Duration
+	// Builtin is set if the rule is built in. A user's rule may have the same name.
+	Builtin bool
 }
 
 // Name returns the name of the alert's rule.

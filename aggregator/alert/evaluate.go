@@ -254,18 +254,19 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	m.endOrphans(j)
 	caveat := joinNonEmpty(" ", j.needs.caveat(m.env.Evaluator), m.prober.caveat(j.needs))
 	subjects := &workloads{objects: m.env.Objects, alerts: j.alerts}
-	silenced := m.silencedTargets(expanding, j, found)
+	down := m.downTargetsOf(expanding, j)
 	for key, e := range j.alerts {
 		if found[key] != nil && err == nil {
+			earlier := e.Annotations
 			m.annotate(x, e, subjects)
-			silenced.annotate(e)
+			m.shareSilence(e, earlier, down)
 			e.seenWithout = h.failedRules.ids
 		}
 		if err == nil && e.Held == "" && (e.active() || e.ResolvedAt.Equal(j.at)) {
 			e.note(joinNonEmpty(" ", h.note(e), caveat))
 		}
 	}
-	m.deferExpected(j, subjects)
+	m.deferExpected(j, subjects, down)
 	m.finish(j, err)
 	j.status.Warning = h.String()
 	j.status.Hints = joinNonEmpty("; ", h.failedRules.hint(), j.status.Hints)

@@ -56,12 +56,8 @@ func withoutUnavailableExceptions(text string, c Catalogue) string {
 	return rest
 }
 
-// filterExceptions returns "A unless B unless C …" with only the exceptions that keep accepts, also within aggregations. It modifies expr.
+// filterExceptions returns "A unless B unless C …" with only the exceptions that keep accepts. It modifies expr.
 func filterExceptions(expr parser.Expr, keep func(text string) bool) parser.Expr {
-	if aggregation, ok := expr.(*parser.AggregateExpr); ok {
-		aggregation.Expr = filterExceptions(aggregation.Expr, keep)
-		return aggregation
-	}
 	last, ok := expr.(*parser.BinaryExpr)
 	if !ok || last.Op != parser.LUNLESS {
 		return expr

@@ -24,7 +24,7 @@ const (
 
 // deferExpected returns the alerts that a job has just fired to the state pending, if their objects show that the fault is expected.
 // An alert that already fires is never withdrawn.
-func (m *Manager) deferExpected(j job, w *workloads) {
+func (m *Manager) deferExpected(j job, w *workloads, down downTargets) {
 	if !m.adapts(j.group) {
 		return
 	}
@@ -32,7 +32,7 @@ func (m *Manager) deferExpected(j job, w *workloads) {
 		if e.State != Firing || !e.FiredAt.Equal(j.at) {
 			continue
 		}
-		if why := w.whyExpected(e); why != "" {
+		if why := w.whyExpected(e, down); why != "" {
 			e.State = Pending
 			e.FiredAt = time.Time{}
 			e.note("The alert does not fire yet, because " + why + ".")
@@ -41,7 +41,7 @@ func (m *Manager) deferExpected(j job, w *workloads) {
 }
 
 // whyExpected returns why an alert that is due must not fire yet, or "".
-func (w *workloads) whyExpected(e *entry) string {
+func (w *workloads) whyExpected(e *entry, down downTargets) string {
 	switch e.Name() {
 	case problems.WorkloadDownAlert:
 		return w.whyNotOverdue(e.findWorkload(w.objects))
@@ -50,6 +50,10 @@ func (w *workloads) whyExpected(e *entry) string {
 		isRecent := outage != nil && time.Since(time.Unix(outage.Until, 0)) < aftermath
 		if isRecent && lastFailure(w.objects, e).Fault != health.CannotScale {
 			return "its workload has had no ready pod to measure"
+		}
+	case targetDown:
+		if w.areExpectedDown(e, down) {
+			return "its targets are starting, or are on nodes that are not ready"
 		}
 	case nodeNotReady:
 		_, node, exists := w.objects.Current(state.KindNode, "", e.Labels.Get(nodeLabel))

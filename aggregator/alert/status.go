@@ -24,6 +24,7 @@ func (r *tracker) list(include func(*entry) bool) (alerts []Alert) {
 		if include(e) {
 			a := e.Alert
 			a.Expr, a.Interval = r.rule.Expr, r.group.Interval
+			a.Builtin = r.group.Source == rule.FromBuiltin
 			alerts = append(alerts, a)
 		}
 	}

@@ -117,7 +117,7 @@ func checkStory(r *running) {
 	}
 	if want := []string{
 		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
-		"firing AutoscalerFailing encoder", "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
+		"firing WorkloadDown mailer", "firing AutoscalerFailing encoder", "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
 		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing ScrapeTargetDown ",
 		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing Watchdog ",
 	}; !slices.Equal(firing, want) {

@@ -3,15 +3,14 @@ groups:
 - name: targets
   rules:
   # A tenant chooses its jobs, so topk keeps it from exceeding the rule's limit of alerts.
-  # The window applies to each target, whereas "for" could span a succession of pods. Other alerts report a pod that is not ready.
-  # ../silenced_targets.go queries the part within the aggregations.
+  # The window applies to each target, whereas "for" could span a succession of pods.
+  # ../down_targets.go queries the part within the aggregations, for silences and exceptions.
   - alert: ScrapeTargetDown
     expr: |
       topk by (namespace) (10, count by (namespace, job) (
         max_over_time(up{job!~"kubelet|kube-state-metrics"}[14m]) == 0
         and up{job!~"kubelet|kube-state-metrics"}
         and up{job!~"kubelet|kube-state-metrics"} offset 14m
-        unless on (namespace, pod) kube_pod_status_ready{condition="true"} == 0
       ))
     for: 1m
     keep_firing_for: 5m

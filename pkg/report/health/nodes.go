@@ -25,7 +25,7 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 		}
 		isNew := o.now-node.Created < startPatience
 		hasJustReturned := o.now-state.ConditionOf(node.Node.Conditions, "Ready").Since < outagePatience
-		isSettled := !isLost(node) && !isNew && !hasJustReturned
+		isSettled := !IsLost(node) && !isNew && !hasJustReturned
 		if isSettled {
 			return false
 		}
@@ -57,9 +57,9 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 func (o *Outage) replacesPodsOf(node *state.Object) bool {
 	switch o.history.Kind {
 	case state.KindDeployment:
-		return isLost(node)
+		return IsLost(node)
 	case state.KindStatefulSet:
-		return isLost(node) && (node.Deleting != 0 || isSpot(node))
+		return IsLost(node) && (node.Deleting != 0 || isSpot(node))
 	default:
 		return false
 	}
@@ -92,7 +92,7 @@ func isSpot(node *state.Object) bool {
 	return false
 }
 
-// isLost reports whether a node is known not to be ready. node may be nil.
-func isLost(node *state.Object) bool {
+// IsLost reports whether a node is known not to be ready. node may be nil.
+func IsLost(node *state.Object) bool {
 	return node != nil && state.ConditionOf(node.Node.Conditions, "Ready").Status != "True"
 }

@@ -60,4 +60,7 @@ func isProbing(pod *state.Object) bool {
 	return slices.ContainsFunc(pod.Pod.Containers, func(c state.ContainerStatus) bool { return c.Probing })
 }
 
+// AwaitsStartupProbe reports whether a pod is within a startup probe, and none of its containers has failed.
+func AwaitsStartupProbe(pod *state.Object) bool { return isProbing(pod) && !hasFailed(pod) }
+
 func isStarting(pod *state.Object) bool { return pod.Pod.Phase == "Pending" || isProbing(pod) }

@@ -150,6 +150,7 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 			Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
 			Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
 			Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Held: a.Held != "", Silenced: isSilenced,
+			Builtin: a.Builtin,
 		})
 	}
 	for _, g := range s.Manager.Groups(visible) {

@@ -21,6 +21,8 @@ type Firing struct {
 	Text  string
 	// Labels describes the alert if it has no Text, as in instance="a", job="b". It may be empty.
 	Labels string
+	// Builtin is set if the rule is built in. A user's rule may have the same name, and another meaning.
+	Builtin bool
 	// Kept is set if the alert fires only because of keep_firing_for.
 	Kept bool
 	// Held is set if the alert keeps its state because its last evaluation lacked data.

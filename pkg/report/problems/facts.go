@@ -57,6 +57,8 @@ type Facts struct {
 	podsByWorkload map[owner][]*state.Object
 	// histories caches the results of [Facts.historyOf].
 	histories map[owner]*state.History
+	// unscheduled caches the results of [Facts.hasUnscheduledPod].
+	unscheduled map[string]bool
 }
 
 // A Name identifies a pod or a claim.

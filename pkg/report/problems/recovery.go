@@ -15,7 +15,8 @@ func (f *Facts) hasEnded(a Firing) bool {
 	case a.Name == RequestsFailingAlert, a.Name == RolloutRegressedAlert:
 		return a.Kept
 	case a.Name == "APIServerDown":
-		return f.APIServer.UnreachableSince == 0 && (a.Kept || f.PodsAreCurrent)
+		watchesWork := a.Builtin && f.PodsAreCurrent
+		return f.APIServer.UnreachableSince == 0 && (a.Kept || watchesWork)
 	case slices.Contains(notReadyAlerts(), a.Name):
 		return f.nodeHasReturned(a)
 	default:
@@ -37,6 +38,9 @@ func (f *Facts) nodeHasReturned(a Firing) bool {
 // hasRecovered reports whether the pod or workload of a built-in alert is healthy again. It is for an alert that reports no
 // listed problem.
 func (f *Facts) hasRecovered(a Firing) bool {
+	if !a.Builtin {
+		return false
+	}
 	switch a.Name {
 	case WorkloadDownAlert, "DeploymentReplicasMissing", "StatefulSetReplicasMissing", "DaemonSetPodsMissing", "StatefulSetRolloutStuck":
 		return f.workloadHasRecovered(a)
@@ -60,7 +64,15 @@ func (f *Facts) workloadHasRecovered(a Firing) bool {
 	if readiness == nil {
 		return false
 	}
-	return !readiness.Lacks() || (a.Name == WorkloadDownAlert && readiness.Ready > 0)
+	switch a.Name {
+	case WorkloadDownAlert:
+		return !readiness.Lacks() || readiness.Ready > 0
+	case "DeploymentReplicasMissing": // Its rule counts the pods that have been ready for minReadySeconds.
+		available, _ := h.Last().Resource.Lookup("kube_deployment_status_replicas_available")
+		return int(available) >= readiness.Desired
+	default:
+		return !readiness.Lacks()
+	}
 }
 
 // containersRun reports whether a container of a pod runs or has succeeded, or each of them if the name is empty.
@@ -73,10 +85,13 @@ func containersRun(pod *state.Object, name string) bool {
 }
 
 func (f *Facts) hasUnscheduledPod(namespace string) bool {
-	for name, pod := range f.Pods {
-		if name.Namespace == namespace && pod.Pod.Node == "" && f.active(pod) {
-			return true
+	if f.unscheduled == nil {
+		f.unscheduled = map[string]bool{}
+		for name, pod := range f.Pods {
+			if pod.Pod.Node == "" && f.active(pod) {
+				f.unscheduled[name.Namespace] = true
+			}
 		}
 	}
-	return false
+	return f.unscheduled[namespace]
 }

@@ -42,15 +42,19 @@ func TestAlertsAfterARecovery(t *testing.T) {
 		"a pod has no node":           {"PodsUnschedulable", namespace, hasNoNode, true},
 		"the API server is back":      {"APIServerDown", state.Ref{}, nothing, false},
 		"the watches still fail":      {"APIServerDown", state.Ref{}, watchFails, true},
-		"a user's alert":              {"CartIsSlow", workload, ready(2), true},
+		"ready, but not available":    {"DeploymentReplicasMissing", workload, ready(2), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := &Facts{Now: now, Pods: map[Name]*state.Object{}, PodsAreCurrent: true, Alerts: []Firing{{Name: tt.alert, Object: tt.object}}}
-			tt.arrange(f)
-			listed := Find(f, 10).Problems
-			isListed := slices.ContainsFunc(listed, func(p Problem) bool { return slices.Contains(p.Alerts, tt.alert) })
-			if isListed != tt.isListed {
-				t.Errorf("the alert is listed: %t, want %t; the list is %+v", isListed, tt.isListed, listed)
+			// A user's rule of the same name may mean anything, so its alert is always listed.
+			for isBuiltin, want := range map[bool]bool{true: tt.isListed, false: true} {
+				f := &Facts{Now: now, Pods: map[Name]*state.Object{}, PodsAreCurrent: true}
+				f.Alerts = []Firing{{Name: tt.alert, Object: tt.object, Builtin: isBuiltin}}
+				tt.arrange(f)
+				listed := Find(f, 10).Problems
+				isListed := slices.ContainsFunc(listed, func(p Problem) bool { return slices.Contains(p.Alerts, tt.alert) })
+				if isListed != want {
+					t.Errorf("built in: %t; listed: %t, want %t; the list is %+v", isBuiltin, isListed, want, listed)
+				}
 			}
 		})
 	}

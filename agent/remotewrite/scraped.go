@@ -40,6 +40,7 @@ type scrapedSeries struct {
 func newScrapedFeed(a Agent, external map[string]string, early *earlySamples) *scrapedFeed {
 	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, nil, early)}
 	for i := range scrapedShards {
+		// The stored position has the shard as the group's name.
 		f.metrics = append(f.metrics, remotewrite.Group{Name: fmt.Sprintf("%02d", i)})
 	}
 	return f

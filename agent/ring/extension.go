@@ -22,7 +22,7 @@ import (
 const extensionNode = "*"
 
 // extensionRef returns the name of the extension chunk of a namespace's pods or, if claim is not
-// empty, of a volume. The node's namespace is empty.
+// empty, of a volume. The node's namespace is empty. The stored format has only the fields of a pod for it.
 func extensionRef(namespace, claim string) model.PodRef {
 	return model.PodRef{Name: cmp.Or(namespace, extensionNode), UID: claim}
 }

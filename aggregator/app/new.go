@@ -46,7 +46,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	return a, nil
 }
 
-// wire constructs the parts of an aggregator. Each part uses only those before it.
+// wire constructs the parts of an aggregator. While it is constructed, each part uses only those before it.
 func (w *wiring) wire(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		w.wirePorts,      // the identity and the main listeners

@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
-// sampleOf returns the counts of a cohort in parts of a period. It has more parts if there are enough requests for them.
+// sampleOf returns the counts of a cohort in parts of a span. It has more parts if there are enough requests for them.
 func (r *reader) sampleOf(ctx context.Context, c *cohort, p Span) sample {
 	const maxParts = 12
 	partLength := int64(minLength)

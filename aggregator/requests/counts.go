@@ -117,7 +117,7 @@ func (c *counts) bucketOfP95() (lower, upper float64) {
 	return 0, 0
 }
 
-// traffic converts the counts of a period to their API type.
+// traffic converts the counts of a span to their API type.
 func (c *counts) traffic(f feed, p Span) *apiv1.Traffic {
 	p95, bound := c.p95()
 	t := &apiv1.Traffic{

@@ -64,10 +64,10 @@ func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Worklo
 }
 
 // readFeed returns the readings of those workloads that have one. only is nil unless the request is for a single workload.
-// A workload that is scraped too rarely for the period gets a longer one.
+// A workload that is scraped too rarely for the span gets a longer one.
 func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[*apiv1.Workload]reading {
 	whole := r.tallies(ctx, f, only, p, 1)[0]
-	byPeriod := map[Span]tally{p: whole}
+	bySpan := map[Span]tally{p: whole}
 	var present presence
 	found := map[*apiv1.Workload]reading{}
 	var slow []*apiv1.Workload
@@ -99,10 +99,10 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 		if during.Empty() {
 			continue
 		}
-		if byPeriod[during] == nil {
-			r.withoutLacks(func() { byPeriod[during] = r.tallies(ctx, f, only, during, 1)[0] })
+		if bySpan[during] == nil {
+			r.withoutLacks(func() { bySpan[during] = r.tallies(ctx, f, only, during, 1)[0] })
 		}
-		if own := byPeriod[during].of(isOwn); len(own) > 0 {
+		if own := bySpan[during].of(isOwn); len(own) > 0 {
 			found[w] = reading{f, during, sumOf(own)}
 		}
 	}

@@ -37,7 +37,7 @@ type scrapedPort struct {
 // podsByPort lists the pods that have each target.
 type podsByPort map[scrapedPort][]string
 
-// detectCurrent is like detect for a period whose figures stand for its end. It omits the readings of pods whose targets are all
+// detectCurrent is like detect for a span whose figures stand for its end. It omits the readings of pods whose targets are all
 // down then, because the requests before the outage would pass for a lower rate.
 func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p Span) (map[*apiv1.Workload][]reading, map[*apiv1.Workload]outage) {
 	readings := r.detect(ctx, all, p)
@@ -69,7 +69,7 @@ func (r *reader) detectCurrent(ctx context.Context, all []*apiv1.Workload, p Spa
 	return readings, outages
 }
 
-// targetsAt returns the targets that are up, or down, at the end of a period. It covers the namespace if w is nil. It omits the
+// targetsAt returns the targets that are up, or down, at the end of a span. It covers the namespace if w is nil. It omits the
 // pods that are ending, because their servers stop before their targets are removed.
 func (r *reader) targetsAt(ctx context.Context, namespace string, w *apiv1.Workload, p Span, isUp bool) podsByPort {
 	filter := " == 0"
@@ -133,7 +133,7 @@ func (r *reader) outageOf(ctx context.Context, w *apiv1.Workload, down podsByPor
 	return outage{}
 }
 
-// haveServed reports whether the target of any of some pods has had a metric of requests in a period. It reads no samples.
+// haveServed reports whether the target of any of some pods has had a metric of requests in a span. It reads no samples.
 func (r *reader) haveServed(ctx context.Context, namespace string, at scrapedPort, pods []string, p Span) bool {
 	if r.err != nil {
 		return false

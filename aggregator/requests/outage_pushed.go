@@ -18,7 +18,7 @@ const pushReach = 3600
 // own, and a team cannot see the collector's, so only the end of its series shows an outage.
 type pushers struct{ current, silent []string }
 
-// pushersAt returns the pushers at the end of a period. It covers the namespace if w is nil.
+// pushersAt returns the pushers at the end of a span. It covers the namespace if w is nil.
 func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workload, p Span) pushers {
 	scope := func(metric string) model.Matchers {
 		ms := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, metric)...), model.Equal(senderNamespaceLabel, namespace)}

@@ -10,7 +10,7 @@ import (
 // presenceStep is the precision of a [presence] in seconds: the usual interval of scrapes.
 const presenceStep = 30
 
-// A presence has the part of a period from the first to the last series of each owner; see ownerLabel in [feed].
+// A presence has the part of a span from the first to the last series of each owner; see ownerLabel in [feed].
 type presence map[string]Span
 
 // presenceIn returns that of a workload, or of all if w is nil.
@@ -31,7 +31,7 @@ func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p Sp
 	return found
 }
 
-// trim returns the period without the time before the first series of some owners, as just after their creation.
+// trim returns the span without the time before the first series of some owners, as just after their creation.
 // It is empty if less than minLength remains, because some pods then have too few scrapes to count.
 func (s presence) trim(p Span, isSelected func(owner string) bool) Span {
 	var starts []int64

@@ -13,9 +13,9 @@ import (
 
 // A Store has the series that a caller may see. [Evaluated] implements it.
 type Store interface {
-	// Range evaluates an expression at the ends of some equal parts of a period.
+	// Range evaluates an expression at the ends of some equal parts of a span.
 	Range(ctx context.Context, text string, p Span, parts int) (_ engine.Matrix, lacks []string, _ error)
-	// Metrics returns the sorted names of the series that match in a period.
+	// Metrics returns the sorted names of the series that match in a span.
 	Metrics(ctx context.Context, ms model.Matchers, p Span) (names, lacks []string, _ error)
 	// MayHave reports, without a request, whether a target of a namespace or a trusted one has a metric. If namespace is
 	// empty, any target counts.

@@ -29,7 +29,7 @@ type tally map[reporter]map[string]*entry
 type entry struct {
 	counts
 	job string
-	// wasPresent is set if it had series at the start of the period, and isPresent if it has a sample within the period.
+	// wasPresent is set if it had series at the start of the span, and isPresent if it has a sample within the span.
 	// isCounted is set if it has enough samples for counts.
 	wasPresent, isPresent, isCounted bool
 }
@@ -86,14 +86,14 @@ func (t tally) isMostlyCounted(isSelected func(owner string) bool) bool {
 	return counted > 0 && counted >= present
 }
 
-// An age classifies the series of a workload in the period of a tally.
+// An age classifies the series of a workload in the span of a tally.
 type age int
 
 const (
 	absent age = iota
-	// young series have all begun within the period.
+	// young series have all begun within the span.
 	young
-	// rarelyScraped series have too few samples for the period.
+	// rarelyScraped series have too few samples for the span.
 	rarelyScraped
 	established
 )
@@ -127,7 +127,7 @@ func (t tally) ageOf(isSelected func(owner string) bool, scraped scrapes) age {
 	return established
 }
 
-// tallies returns those of a workload, or of all if w is nil, in equal parts of a period.
+// tallies returns those of a workload, or of all if w is nil, in equal parts of a span.
 func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p Span, parts int) []tally {
 	step := p.seconds() / int64(parts)
 	all := make([]tally, parts)

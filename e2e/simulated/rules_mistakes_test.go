@@ -39,6 +39,7 @@ func TestRulesNameMistakenSelectors(t *testing.T) {
 		const rules = `{groups: [{name: g, rules: [{alert: A, expr: 'calls_total{status=~"5.."} > 0'}]}]}`
 		c.wantResponse(http.StatusOK, "the metric has no label status", "/api/v1/rules/replay",
 			"rules", rules, "namespace", "shop", "start", c.at(300), "end", c.at(480))
+		c.wantResponse(http.StatusOK, `"knownSince":`, "/api/v1/rules/replay", "rules", rules, "start", c.at(-3600), "end", c.at(480))
 		c.advance(1200) // Later checks take their steps in the rules' rounds.
 		c.wantRules(map[string]string{"NoErrorsYet": "ok inactive: ", "WrongValue": `ok inactive: the nearest value of method is "GET"`})
 		c.deploy("node-1", "shop", "c").serves(func(time.Duration) string { return `calls_total{code="200",method="get"} 0` + "\n" })

@@ -31,7 +31,7 @@ type item struct {
 	Value uint64
 }
 
-func compareItems(a, b item) int { return cmp.Or(cmp.Compare(b.Value, a.Value), a.Key.Compare(b.Key)) }
+func compareItems(a, b item) int { return cmp.Or(cmp.Compare(b.Value, a.Value), a.Compare(b.Key)) }
 
 func (c *choice) isByName() bool    { return c.sort == model.Measured }
 func (c *choice) isFirstPage() bool { return c.after == item{} }

@@ -1,12 +1,19 @@
 package kubectl
 
-import "testing"
+import (
+	"testing"
+
+	producer "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
 
 func TestSourceThatIsOffComesFirst(t *testing.T) {
-	const (
-		down = "1 of 3 nodes did not answer, and are not in the result (a: timeout)"
-		off  = "the result lacks series of source cadvisor on node b between 10:00 and 11:00: the source is off"
-	)
+	// Prometheus' protocol has only the texts of warnings, so this test takes them from their producer.
+	covered := producer.Coverage{
+		Expected: 3, Missing: []producer.Missing{{Node: "a", Outcome: producer.Timeout}},
+		Uncollected: []producer.Absence{{Source: "cadvisor", Node: "b", To: 60, Why: "the source is off"}},
+	}
+	sentences := covered.Sentences()
+	down, off := sentences[0], sentences[1]
 	got := joinWarnings([]string{"PromQL warning: " + down, "PromQL warning: " + off})
 	if want := off + "; " + down; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -16,6 +16,7 @@
 //	search.go       the periodic search for full volumes (volumes.go) and throttling (throttling.go)
 //	leaks.go        memory leaks, from package growth
 //	requests.go     failing requests and bad rollouts, from aggregator/requests
-//	onsets.go       since, for crash loops, full volumes and throttling; package onset runs the queries
+//	onsets.go       since, for crash loops, full volumes and throttling; package onset runs the queries. The other
+//	                checks set since themselves, and near_memory_limit has none
 //	messages.go     message
 package problem

@@ -52,7 +52,7 @@ func (l *lacks) addFailure(subject string, err error) {
 func (l *lacks) addResult(q query, r *promql.Result, isEmpty bool) {
 	covered := r.Coverage
 	covered.Uncollected = slices.DeleteFunc(slices.Clone(covered.Uncollected), func(a coverage.Absence) bool {
-		return (isEmpty && a.Off && !a.Early) || q.agentsSeries != ""
+		return (isEmpty && a.Off && !a.MayBeUnread) || q.agentsSeries != ""
 	})
 	for _, m := range covered.Missing {
 		l.addNode(m.Node)

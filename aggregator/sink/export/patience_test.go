@@ -69,6 +69,7 @@ func TestLacksOfResult(t *testing.T) {
 	deadNode := coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "a", Outcome: coverage.Dead}}}
 	sampleGap := coverage.Coverage{Gaps: []coverage.Missing{{Node: "a", Outcome: coverage.NoSamples}}}
 	sourceOff := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "host", To: 60, Off: true, Why: "the source was off"}}}
+	unread := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "host", To: 60, Off: true, MayBeUnread: true, Why: "the agent is new"}}}
 	unscraped := coverage.Coverage{Uncollected: []coverage.Absence{{Source: "scrape", To: 60, Why: "the agent was down"}}}
 	for name, c := range map[string]struct {
 		result         promql.Result
@@ -82,6 +83,7 @@ func TestLacksOfResult(t *testing.T) {
 		"a gap in the samples":           {result: promql.Result{Coverage: sampleGap}},
 		"a source is off":                {result: promql.Result{Coverage: sourceOff}, isEmpty: true},
 		"a source is off on some nodes":  {result: promql.Result{Coverage: sourceOff}, wantIncomplete: true},
+		"a source may be unread":         {result: promql.Result{Coverage: unread}, isEmpty: true, wantIncomplete: true},
 		"missed scrapes":                 {result: promql.Result{Coverage: unscraped}, isEmpty: true, wantIncomplete: true},
 		"missed scrapes that agents own": {result: promql.Result{Coverage: unscraped}, agentsSeries: "up"},
 		"a failed rule":                  {result: promql.Result{FailedRules: map[recording.ID]bool{{Name: "a:b"}: true}}, wantIncomplete: true},

@@ -281,7 +281,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 			add(disabled.Intersect(r.Sampled), whyOff, "")
 		case len(c.Enabled) == 0 && r.Sampled.Seconds() <= seconds(Reach(r.Resolution)): // The store has no record before the first reading.
 			why := "the source was off, or the new agent had not read it yet; if that lasts, " + remedy(source)
-			addAs(disabled.Intersect(r.Sampled), coverage.Absence{Why: why, Off: true, Early: true})
+			addAs(disabled.Intersect(r.Sampled), coverage.Absence{Why: why, Off: true, MayBeUnread: true})
 		default: // Only the blocks of the same run record that a source was on, and all may have been evicted.
 			why := "the source was off, or its series exceeded --max-series-disk or were lost; if it is off, " + remedy(source)
 			addAs(disabled.Intersect(r.Sampled), coverage.Absence{Why: why, Off: true})

@@ -59,6 +59,11 @@ func TestReport(t *testing.T) {
 			if len(got) != min(1, len(c.uncollected)) || len(got) > 0 && !strings.HasPrefix(fmt.Sprint(got[0].From, "-", got[0].To, " ", got[0].Why), c.uncollected) {
 				t.Errorf("uncollected %v, want %s", got, c.uncollected)
 			}
+			for _, a := range got {
+				if a.Off != (c.disabled != "") || a.MayBeUnread != (name == "not yet read") {
+					t.Errorf("Off is %t, and MayBeUnread is %t", a.Off, a.MayBeUnread)
+				}
+			}
 		})
 	}
 }

@@ -30,9 +30,10 @@ type Absence struct {
 	Target Target `json:"-"`
 	// Slight is set if the result still has the series, and lacks only some of their samples.
 	Slight bool `json:"-"`
-	// Off is set if the source was probably off. Early is then set if the agent is so new that it may only not have read it yet.
-	Off   bool `json:"-"`
-	Early bool `json:"-"`
+	// Off is set if the source was probably off.
+	Off bool `json:"-"`
+	// MayBeUnread is set together with Off if the agent is new, and may not have read the source yet.
+	MayBeUnread bool `json:"-"`
 	// From and To are in Unix seconds. To is not part of the period.
 	From int64 `json:"from"`
 	To   int64 `json:"to"`

@@ -2,12 +2,12 @@ package problems
 
 import "slices"
 
-// alertsOf returns the alerts that report a type of problem, or its direct effect. Each case lists the built-in alerts
+// AlertsOf returns the alerts that report a type of problem, or its direct effect. Each case lists the built-in alerts
 // first, and then those of kube-prometheus-stack. Any other alert gets an entry of its own.
-func alertsOf(t Type) []string {
+func AlertsOf(t Type) []string {
 	lackOfPods := []string{
 		WorkloadDownAlert, "DeploymentReplicasMissing", "StatefulSetReplicasMissing", "DaemonSetPodsMissing",
-		"KubePodNotReady", "KubeDeploymentReplicasMismatch", "KubeStatefulSetReplicasMismatch",
+		"KubePodNotReady", "KubeDeploymentReplicasMismatch", "KubeStatefulSetReplicasMismatch", "KubeDaemonSetRolloutStuck",
 	}
 	switch t {
 	case NodeNotReady:
@@ -27,9 +27,9 @@ func alertsOf(t Type) []string {
 	case CannotStart:
 		return append(lackOfPods, "ContainerCannotStart", "KubeContainerWaiting")
 	case Pending:
-		return append(lackOfPods, "PodsUnschedulable", "PodStuckStarting")
+		return append(lackOfPods, "PodsUnschedulable", "PodStuckStarting", "KubeContainerWaiting")
 	case NoReadyPod:
-		return slices.Concat(lackOfPods, stuckRollouts(), []string{"KubeDeploymentRolloutStuck", "KubeDaemonSetRolloutStuck"})
+		return slices.Concat(lackOfPods, stuckRollouts(), []string{"KubeDeploymentRolloutStuck"})
 	case VolumeFull:
 		return []string{
 			"VolumeAlmostFull", "VolumeAlmostOutOfInodes", "VolumeFillingUp", "VolumeRunningOutOfInodes",
@@ -62,5 +62,5 @@ func stuckRollouts() []string {
 
 // isAbout reports whether an alert reports any of some types of problems.
 func isAbout(alert string, types []Type) bool {
-	return slices.ContainsFunc(types, func(t Type) bool { return slices.Contains(alertsOf(t), alert) })
+	return slices.ContainsFunc(types, func(t Type) bool { return slices.Contains(AlertsOf(t), alert) })
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	periods "github.com/rollcall-metrics/rollcall/pkg/period"
 	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -23,17 +24,23 @@ type outage struct {
 
 // extractOutages returns the outages in a coverage, oldest first, and removes the absences that they explain.
 func extractOutages(c *client.Coverage) (outages []outage) {
+	// The watch of another kind may fail alone, as for lack of a permission. It keeps its own remark, which names the kind.
 	var failed []periods.Period
-	c.Unwatched = slices.DeleteFunc(slices.Clone(c.Unwatched), func(a covered.Absence) bool {
-		if a.Why == covered.WhyWatchFailed {
+	for _, a := range c.Unwatched {
+		if a.Why == covered.WhyWatchFailed && slices.Contains([]string{"", "Pod", "Node"}, a.Kind) {
 			failed = append(failed, periods.Period{From: a.From, To: a.To})
 		}
-		return a.Why == covered.WhyWatchFailed
-	})
+	}
 	for _, p := range periods.Of(failed...) {
 		outages = append(outages, outage{Period: p})
 	}
+	c.Unwatched = slices.DeleteFunc(slices.Clone(c.Unwatched), func(a covered.Absence) bool {
+		return a.Why == covered.WhyWatchFailed && slices.ContainsFunc(outages, func(o outage) bool { return o.explains(a) })
+	})
 	c.Uncollected = slices.DeleteFunc(slices.Clone(c.Uncollected), func(a covered.Absence) bool {
+		if source := labelled.Source(a.Source); source != labelled.Cadvisor && source != labelled.Kubelet {
+			return false
+		}
 		i := slices.IndexFunc(outages, func(o outage) bool { return o.explains(a) })
 		if i >= 0 {
 			outages[i].lacksMetrics = true

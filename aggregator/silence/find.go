@@ -13,6 +13,9 @@ import (
 // That keeps tenants from silencing an alert that is about them, but not for them.
 const ruleAnnotation = "silences"
 
+// watchdog is the alert that always fires. A service pages when it stops, so only a silence that names it covers it.
+const watchdog = "Watchdog"
+
 // An alert that counts several objects may name the pod and the node of one in these annotations. Their silences then cover it.
 const (
 	PodAnnotation  = "silenced_pod"
@@ -61,6 +64,9 @@ func (x *Index) findOn(targets []state.Ref, alertLabels, annotations labels.Labe
 	longest := x.longestBySelection()
 	own := alertLabels.Get(labels.AlertName)
 	names := []string{"", own}
+	if own == watchdog {
+		names = []string{own}
+	}
 	if x.Twins != nil {
 		names = append(names, x.Twins(own, alertLabels.Get("severity"))...)
 	}

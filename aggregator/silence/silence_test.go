@@ -214,3 +214,18 @@ func TestWorkloadLabels(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyItsOwnSilenceCoversWatchdog(t *testing.T) {
+	alert := labels.FromStrings(labels.AlertName, watchdog)
+	ofAll := Silence{ID: "all", Object: home, Scope: OfCluster}
+	shorter := Silence{ID: "own", Object: home, Scope: OfCluster, Alert: watchdog, Until: time.Now().Add(time.Hour)}
+	x := NewIndex(objects{})
+	x.Set(home, []Silence{ofAll})
+	if s := x.Find(alert, labels.EmptyLabels()); s != nil {
+		t.Errorf("%+v covers it", s)
+	}
+	x.Set(home, []Silence{ofAll, shorter})
+	if s := x.Find(alert, labels.EmptyLabels()); s == nil || s.ID != shorter.ID {
+		t.Errorf("got %+v, want %+v", s, shorter)
+	}
+}

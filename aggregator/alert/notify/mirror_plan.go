@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 )
 
@@ -60,16 +59,8 @@ func newMirrorPlan(m *mirror, stored []storedSilence, alerts []alert.Alert) *mir
 }
 
 // find is like [silence.Index.Find], but also returns the silence of an object that was deleted before this aggregator's start.
-// For Watchdog, it returns only a silence that names that alert.
 func (p *mirrorPlan) find(l, annotations labels.Labels) *silence.Silence {
-	found := p.index.Find(l, annotations)
-	if l.Get(labels.AlertName) == rule.Watchdog {
-		// A service pages when this alert stops, which is what a silence of the cluster is meant to prevent.
-		if found == nil || found.Alert != rule.Watchdog {
-			return nil
-		}
-	}
-	if found != nil {
+	if found := p.index.Find(l, annotations); found != nil {
 		return found
 	}
 	for _, s := range p.inForce[l] {

@@ -19,7 +19,8 @@ import (
 // Aggregators up to release 0.6 keep such groups. They find no alerts for them, so after a rollback they close the incidents.
 
 const (
-	// A rule opens at most maxBurst incidents for workloads within burstWindow. More indicate a common cause, such as a dead node.
+	// A rule opens at most maxBurst incidents for the workloads of a namespace within burstWindow.
+	// More indicate a common cause, such as a dead node.
 	maxBurst, burstWindow = 10, 10 * time.Minute
 	// incidentSeparator follows the key of the common group in the key of a workload's incident.
 	incidentSeparator = "-"
@@ -51,7 +52,7 @@ func workloadOf(a *alert.Alert) string {
 // assignIncidents adds the incidents of workloads to members, which has the alerts of each group by its key.
 func (m *merge) assignIncidents(members map[string][]*alert.Alert) {
 	m.incidents = map[string]string{}
-	recent := map[string]int{} // by the name of the rule
+	recent := map[string]int{} // by the key of the common group
 	isOpen := map[string]bool{}
 	for key, g := range m.Groups {
 		if !g.isIncident() {
@@ -62,20 +63,20 @@ func (m *merge) assignIncidents(members map[string][]*alert.Alert) {
 			isOpen[key] = true
 		}
 		if m.since(g.Opened) < burstWindow {
-			recent[g.Labels[labels.AlertName]]++
+			common, _, _ := strings.Cut(key, incidentSeparator)
+			recent[common]++
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(members)) {
 		common := m.Groups[key]
-		name := common.Labels[labels.AlertName]
 		for _, a := range members[key] {
 			id := fingerprint(a.Labels)
 			if m.incidents[id] == "" && m.needsIncident(common, id, a) {
 				s := common.incidentOf(workloadOf(a))
-				if !isOpen[s.Key] && recent[name] < maxBurst {
+				if !isOpen[s.Key] && recent[key] < maxBurst {
 					m.group(s).Opened = m.now.Unix()
 					isOpen[s.Key] = true
-					recent[name]++
+					recent[key]++
 				}
 				if isOpen[s.Key] {
 					m.incidents[id] = s.Key

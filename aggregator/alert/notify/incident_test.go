@@ -18,6 +18,7 @@ const pagerURL = "pagerduty+http://pd.localhost/integration/" + routingKey + "/e
 func podOf(workload, pod string) alert.Alert {
 	a := firing("shop", workload+"-"+pod)
 	a.Annotations = labels.FromStrings(alert.WorkloadAnnotation, "Deployment/"+workload)
+	a.Builtin = true
 	return a
 }
 
@@ -88,6 +89,24 @@ func TestIncidents(t *testing.T) {
 			p.expect(2, "pay", "shared")
 			p.evaluate(2, resolved(cart), pay)
 			p.expect(2, "pay")
+		},
+		"a burst in another namespace takes none away": func(p *pager) {
+			var alerts []alert.Alert
+			want := []string{"cart", "pay"}
+			for i := range maxBurst {
+				name := fmt.Sprint("w", i)
+				alerts = append(alerts, withLabel(podOf(name, "1"), "namespace", "preview"))
+				want = append(want, name)
+			}
+			p.evaluate(2, alerts...)
+			p.evaluate(2, append(alerts, podOf("cart", "1"), podOf("pay", "1"))...)
+			p.expect(maxBurst+2, want...)
+		},
+		"the annotation of a user's rule names no workload": func(p *pager) {
+			a := podOf("cart", "1")
+			a.Builtin = false
+			p.evaluate(2, a)
+			p.expect(1, "shared")
 		},
 		"a burst shares one, and a later workload has its own": func(p *pager) {
 			var alerts []alert.Alert

@@ -6,9 +6,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 )
 
-// podsWorkload returns the workload of an alert about a pod, or "".
+// podsWorkload returns the workload of a built-in alert about a pod, or "". In a user's rule, the annotation may mean anything.
 func podsWorkload(a *alert.Alert) string {
-	if !a.Labels.Has("pod") {
+	if !a.Builtin || !a.Labels.Has("pod") {
 		return ""
 	}
 	return a.Annotations.Get(alert.WorkloadAnnotation)

@@ -23,7 +23,7 @@ func (podsOfDeployments) Latest(kind state.Kind, _, name string) *state.Object {
 	return &state.Object{Owners: []state.Owner{{Kind: state.KindDeployment, Name: owner}}, Pod: &state.Pod{Node: node}}
 }
 
-// Current returns the pods, of which those of the Deployment slow are starting, and the nodes, of which only off is not ready.
+// Current returns any pod or node. The pods of the Deployment "slow" are starting, and the node "off" is not ready.
 func (p podsOfDeployments) Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool) {
 	if kind == state.KindNode {
 		ready := state.Condition{Type: "Ready", Status: "True"}

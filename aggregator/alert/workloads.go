@@ -113,7 +113,7 @@ func (m *Manager) dropDisabledAutoscalers(j job, found map[string]*entry) {
 	})
 }
 
-// probeLag is how long after the success of its startup probe a container may need for that of its readiness probe, in seconds.
+// probeLag is how long a container may need to become ready after its startup probe has succeeded, in seconds.
 const probeLag = 45
 
 // workloads reads the pods of the workloads that one evaluation of a rule has alerts about.

@@ -92,7 +92,7 @@ type wiring struct {
 	fanout    *fanout.Fanout
 	snapshot  *snapshot.Snapshot
 	inventory *inventory.Inventory
-	// all is the fleet for requests without authentication, and restricted for those of the authenticated port.
+	// all is the fleet for requests without authentication, and restricted for requests to the authenticated port.
 	all, restricted *fleet.Scoped
 
 	scraping *delivery.Sender // nil if scraping is off

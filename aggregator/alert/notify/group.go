@@ -34,7 +34,7 @@ const (
 	maxName = 100
 )
 
-// A group holds the reported alerts of one rule in one namespace, or only those of one workload: see incident.go. Its
+// A group holds the reported alerts of one rule in one namespace, or only the alerts of one workload: see incident.go. Its
 // times are Unix seconds.
 type group struct {
 	subject

@@ -86,7 +86,7 @@ func (m *message) hasReached(receiver string, recipient int) bool {
 type subject struct {
 	// Key is derived from Labels, and is PagerDuty's key of the incident.
 	Key string `json:"key"`
-	// Labels are alertname, namespace, and those of --alert-labels. The incident of a workload also has workload.
+	// Labels are alertname, namespace, and the labels of --alert-labels. The incident of a workload also has workload.
 	Labels map[string]string `json:"labels"`
 	// Severity is the highest of the alerts.
 	Severity string `json:"severity,omitempty"`

@@ -189,11 +189,12 @@ func TestStatesReportTheGapsOfWatches(t *testing.T) {
 		f.Recorder.SetStatus(state.KindPod, changelog.Status{Failing: "refused"})
 		time.Sleep(time.Minute)
 		names, covered, err := namesIn(t.Context(), f.Scoped(anonymous), state.Filter{Period: lastSeconds(100), Kinds: []state.Kind{state.KindPod, state.KindJob}})
+		lastWord := func(text string) string { return text[strings.LastIndex(text, " ")+1:] }
 		var got []string
 		for _, u := range covered.Unwatched {
-			got = append(got, fmt.Sprintf("%s %d-%d %s", u.Subject(), u.From-began, u.To-began, u.Why[strings.LastIndex(u.Why, " ")+1:]))
+			got = append(got, fmt.Sprintf("%s %d-%d %s", u.Subject(), u.From-began, u.To-began, lastWord(u.Why)))
 		}
-		if want := []string{"kind Job 21-121 forbidden", "kind Pod 60-121 refused"}; err != nil || names != "cart@a" || !slices.Equal(got, want) {
+		if want := []string{"kind Job 21-121 forbidden", "kind Pod 60-121 " + lastWord(coverage.WhyWatchFailed)}; err != nil || names != "cart@a" || !slices.Equal(got, want) {
 			t.Errorf("got %s with %q, want %q; error %v", names, got, want, err)
 		}
 	})

@@ -105,10 +105,6 @@ func checkStory(r *running) {
 	})
 	var firing []string
 	for _, a := range list.Data.Alerts {
-		// The crash loop withholds this alert, which is absent while the pod is briefly ready.
-		if a.State == "pending" && a.Labels.Get("alertname") == "WorkloadDown" {
-			continue
-		}
 		// These alerts have no backfill, so they begin up to two minutes after the others.
 		if slices.Contains([]string{"WorkloadRolloutRegressed", "WorkloadRequestsFailing"}, a.Labels.Get("alertname")) {
 			continue

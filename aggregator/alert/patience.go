@@ -56,7 +56,11 @@ func (w *workloads) whyExpected(e *entry, down downTargets) string {
 			return "its targets are starting, or are on nodes that are not ready"
 		}
 	case nodeNotReady:
+		// The rule has read an older state, in which the node still existed.
 		_, node, exists := w.objects.Current(state.KindNode, "", e.Labels.Get(nodeLabel))
+		if !exists && w.objects.Unrecorded(state.KindNode) == nil {
+			return "the node has been deleted"
+		}
 		if exists && health.MayBeReclaimed(node, time.Now().Unix()) {
 			return "the node is a spot instance, which the cloud may have taken back"
 		}

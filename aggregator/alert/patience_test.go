@@ -161,3 +161,25 @@ func TestCrashLoopOfLongRuns(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeThatIsDeletedAsItsAlertBecomesDue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		objects emptyCluster
+		want    []string
+	}{
+		"it is deleted":         {},
+		"nodes are not watched": {emptyCluster{errNotWatched}, []string{nodeNotReady + " 2-"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				rules := rulesOf(rule.Rule{Alert: nodeNotReady, Expr: "kube_node_info", For: 2 * time.Minute})
+				rules.groups[0].Source = rule.FromBuiltin
+				evaluate := func(promql.Query) promql.BatchResult { return answer(coverage.Coverage{}, "node=a") }
+				var sent inbox
+				start(t, Config{}, Env{Rules: rules, Evaluator: evaluatorFunc(evaluate), Objects: tt.objects}, &sent)
+				after(5)
+				sent.expect(t, tt.want...)
+			})
+		})
+	}
+}

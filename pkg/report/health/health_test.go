@@ -201,6 +201,8 @@ func TestOutagesOnNodes(t *testing.T) {
 		"its replacement crashes":      {state.KindDeployment, 400, pods{pod("lost", 9000), crashed}, false},
 		"a StatefulSet on a spot node": {state.KindStatefulSet, 200, pods{pod("spot", 9000)}, true},
 		"that node is deleted":         {state.KindStatefulSet, 320, pods{pod("deleted", 9000), pod("ready", 20)}, true},
+		"a Deployment's node is back":  {state.KindDeployment, 320, pods{pod("back", 9000)}, true},
+		"it was back before":           {state.KindDeployment, 10, pods{pod("back", 9000)}, false},
 		"a StatefulSet is not moved":   {state.KindStatefulSet, 200, pods{pod("lost", 9000)}, false},
 	} {
 		names := metricsOf(c.kind)
@@ -209,5 +211,12 @@ func TestOutagesOnNodes(t *testing.T) {
 		if got := outage.AwaitsNodes(c.pods, nodes) || outage.Moving(c.pods, nodes); got != c.waits {
 			t.Errorf("%s: got %t", name, got)
 		}
+	}
+
+	names := metricsOf(state.KindDaemonSet)
+	down := ago(300, state.Sample{Metric: names.ready}, state.Sample{Metric: names.desired, Value: 2})
+	outage := LastOutage(&state.History{Ref: state.Ref{Kind: state.KindDaemonSet}, Versions: []state.Version{down}}, now)
+	if outage.AwaitsNodes(pods{pod("lost", 9000)}, nodes) {
+		t.Error("a lost node excuses a DaemonSet that lacks its pod on another node")
 	}
 }

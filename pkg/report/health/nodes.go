@@ -13,9 +13,12 @@ const spotPatience = 900
 type Nodes func(name string) *state.Object
 
 // AwaitsNodes reports whether the outage is of a DaemonSet whose pods are all on nodes that are not ready, are new, or have
-// only just returned. Such a fault is the node's.
+// only just returned. Such a fault is the node's. A pod that does not exist is a fault of the DaemonSet.
 func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 	if o.history.Kind != state.KindDaemonSet || len(pods) == 0 {
+		return false
+	}
+	if r := OfWorkload(o.history.Kind, o.history.Last()); r != nil && len(pods) < r.Desired {
 		return false
 	}
 	for _, pod := range pods {
@@ -54,15 +57,22 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 
 // replacesPodsOf reports whether Kubernetes is going to replace the workload's pods on a node. For a Deployment, it does so
 // 5 minutes after the node was lost, by default. For a StatefulSet, it waits until the Node is deleted.
+// A node that has returned during the outage still counts, because its pods or their replacements must start.
 func (o *Outage) replacesPodsOf(node *state.Object) bool {
+	wasLost := IsLost(node) || o.sawReturnOf(node)
 	switch o.history.Kind {
 	case state.KindDeployment:
-		return IsLost(node)
+		return wasLost
 	case state.KindStatefulSet:
-		return IsLost(node) && (node.Deleting != 0 || isSpot(node))
+		return wasLost && (node.Deleting != 0 || isSpot(node))
 	default:
 		return false
 	}
+}
+
+// sawReturnOf reports whether a node that is older than the outage has become ready during it. node may be nil.
+func (o *Outage) sawReturnOf(node *state.Object) bool {
+	return node != nil && node.Created < o.Since && state.ConditionOf(node.Node.Conditions, "Ready").Since > o.Since
 }
 
 // DeletedNode returns what a [Nodes] returns for a node that is known to be deleted.

@@ -35,6 +35,7 @@ func (r *run) readStates(ctx context.Context) (err error) {
 			why = whyUnreachable
 		}
 		if u.Kind != string(state.KindNode) {
+			f.StatesAreOutdated = true
 			r.skip(why, append(slices.Clone(ofPodStates), problems.Throttled)...)
 		} else if !r.omitsNodes {
 			r.skip(why, problems.NodeNotReady)

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"context"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -24,6 +25,25 @@ func (r *run) readWorkloads(ctx context.Context) (err error) {
 		r.facts.Workloads = append(r.facts.Workloads, histories...)
 	}
 	r.facts.Autoscalers, err = r.readHistories(ctx, state.KindAutoscaler, ofAutoscalers...)
+	if err != nil {
+		return err
+	}
+	return r.readCronJobs(ctx)
+}
+
+// readCronJobs reads the current CronJobs, if any of them has an alert.
+func (r *run) readCronJobs(ctx context.Context) error {
+	f := &r.facts
+	if !slices.ContainsFunc(f.Alerts, func(a problems.Firing) bool { return a.Name == problems.CronJobFailingAlert }) {
+		return nil
+	}
+	f.CronJobs = map[problems.Name]*state.Object{}
+	filter := state.Filter{Period: r.since(0), Namespace: r.request.Namespace, Kinds: []state.Kind{state.KindCronJob}}
+	_, err := r.Fleet.Current(ctx, filter, func(log state.Log) {
+		for _, h := range log.Histories {
+			f.CronJobs[problems.Name{Namespace: h.Namespace, Name: h.Name}] = h.Last()
+		}
+	})
 	return err
 }
 

@@ -59,7 +59,7 @@ func (a *Firing) detail() string {
 	case a.Silenced:
 		return "Silenced: " + text
 	case a.Held:
-		return "Held: for lack of data, it is unknown whether this has ended. " + text
+		return heldPrefix + text
 	case a.Kept:
 		return "Not seen in the last evaluation, but not resolved yet: " + text
 	}
@@ -150,6 +150,10 @@ func reports(a Firing, p Problem) bool {
 }
 
 func (f *Facts) problemOf(a Firing) Problem {
+	lacksStates := f.StatesAreOutdated && a.Builtin && restsOnStates(a.Name)
+	if lacksStates && !a.Kept {
+		a.Held = true
+	}
 	p := Problem{
 		Type: Alert, Severity: Warning, Kind: a.Object.Kind, Namespace: a.Object.Namespace, Name: a.Object.Name, Container: a.Container,
 		Since: a.Since, Count: 1, Detail: a.detail(),

@@ -34,6 +34,10 @@ type Facts struct {
 	Claims map[Name]*state.Object
 	// PodsAreCurrent is set if the watch of Pods works, so that a pod which Pods lacks does not exist.
 	PodsAreCurrent bool
+	// StatesAreOutdated is set while the watch of Pods is interrupted, so that Pods and Nodes have the last known states.
+	StatesAreOutdated bool
+	// CronJobs may omit those without an alert.
+	CronJobs map[Name]*state.Object
 	// Workloads and Autoscalers have the last [Window] of the existing objects whose kinds are watched now.
 	Workloads   []state.History
 	Autoscalers []state.History
@@ -76,6 +80,9 @@ func Find(f *Facts, limit int) List {
 	selects := f.selects()
 	isOther := func(p Problem) bool { return !selects(p) }
 	all := merged(f, slices.DeleteFunc(runChecks(f), isOther))
+	if f.StatesAreOutdated {
+		holdStates(all)
+	}
 	all = append(all, slices.DeleteFunc(shortages(f), isOther)...)
 	all = withAlerts(f, f.Alerts, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}

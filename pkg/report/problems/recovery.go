@@ -9,6 +9,30 @@ import (
 
 // An alert resolves minutes after its cause has ended. The list omits it in that time, if the current states show the end.
 
+// CronJobFailingAlert is the built-in alert that needs [Facts.CronJobs].
+const CronJobFailingAlert = "CronJobFailing"
+
+// evaluationLag is how long a rule may take to notice a change at the default intervals, in seconds.
+const evaluationLag = 120
+
+// heldPrefix begins the text of an entry whose end would not be noticed.
+const heldPrefix = "Held: for lack of data, it is unknown whether this has ended. "
+
+// holdStates marks the entries that rest on the last known states of pods and nodes.
+func holdStates(all []Problem) {
+	for i := range all {
+		if p := &all[i]; slices.Contains([]Type{NodeNotReady, CrashLoop, CannotStart, Pending}, p.Type) {
+			p.Detail = heldPrefix + p.Detail
+		}
+	}
+}
+
+// restsOnStates reports whether a built-in alert reads only the states of objects. It is held from the moment at which they
+// are outdated, although its rule notices that only later.
+func restsOnStates(alert string) bool {
+	return isAbout(alert, []Type{NodeNotReady, CrashLoop, CannotStart, Pending, NoReadyPod}) || alert == CronJobFailingAlert
+}
+
 // hasEnded reports whether the facts show that the cause of an alert has ended, whatever else is listed.
 func (f *Facts) hasEnded(a Firing) bool {
 	switch {
@@ -18,7 +42,7 @@ func (f *Facts) hasEnded(a Firing) bool {
 		watchesWork := a.Builtin && f.PodsAreCurrent
 		return f.APIServer.UnreachableSince == 0 && (a.Kept || watchesWork)
 	case slices.Contains(notReadyAlerts(), a.Name):
-		return f.nodeHasReturned(a)
+		return f.nodeHasReturned(a) || (a.Builtin && f.nodeIsDeleted(a))
 	default:
 		return false
 	}
@@ -35,6 +59,11 @@ func (f *Facts) nodeHasReturned(a Firing) bool {
 	return ready.Status == "True" && ready.Since > a.Since
 }
 
+func (f *Facts) nodeIsDeleted(a Firing) bool {
+	areNodesKnown := f.PodsAreCurrent && len(f.Nodes) > 0
+	return a.Object.Kind == state.KindNode && areNodesKnown && f.Nodes[a.Object.Name] == nil
+}
+
 // hasRecovered reports whether the pod or workload of a built-in alert is healthy again. It is for an alert that reports no
 // listed problem.
 func (f *Facts) hasRecovered(a Firing) bool {
@@ -42,8 +71,13 @@ func (f *Facts) hasRecovered(a Firing) bool {
 		return false
 	}
 	switch a.Name {
-	case WorkloadDownAlert, "DeploymentReplicasMissing", "StatefulSetReplicasMissing", "DaemonSetPodsMissing", "StatefulSetRolloutStuck":
+	case WorkloadDownAlert, "DeploymentReplicasMissing", "StatefulSetReplicasMissing", "DaemonSetPodsMissing", "StatefulSetRolloutStuck", "DaemonSetRolloutStuck":
 		return f.workloadHasRecovered(a)
+	case "DeploymentRolloutStuck":
+		h := f.historyOf(ownerOfAlert(a))
+		return h != nil && h.Last().Resource.Value("kube_deployment_status_condition", "condition", "Progressing", "status", "true") == 1
+	case CronJobFailingAlert:
+		return f.cronJobHasJustSucceeded(a)
 	case "ContainerCrashLooping", "ContainerCannotStart", "PodStuckStarting":
 		pod := f.Pods[Name{a.Object.Namespace, a.Object.Name}]
 		isGone := pod == nil || pod.Deleting != 0 || pod.Pod.Finished()
@@ -55,8 +89,22 @@ func (f *Facts) hasRecovered(a Firing) bool {
 	}
 }
 
+func ownerOfAlert(a Firing) owner {
+	return owner{a.Object.Namespace, state.Owner{Kind: a.Object.Kind, Name: a.Object.Name}}
+}
+
+// cronJobHasJustSucceeded reports whether a run has succeeded that the alert's rule may not have read yet. The rule judges older runs.
+func (f *Facts) cronJobHasJustSucceeded(a Firing) bool {
+	cronJob := f.CronJobs[Name{a.Object.Namespace, a.Object.Name}]
+	if cronJob == nil {
+		return false
+	}
+	succeeded := int64(cronJob.Resource.Value("kube_cronjob_status_last_successful_time"))
+	return succeeded > a.Since && f.Now-succeeded < evaluationLag
+}
+
 func (f *Facts) workloadHasRecovered(a Firing) bool {
-	h := f.historyOf(owner{a.Object.Namespace, state.Owner{Kind: a.Object.Kind, Name: a.Object.Name}})
+	h := f.historyOf(ownerOfAlert(a))
 	if h == nil {
 		return false
 	}
@@ -70,9 +118,20 @@ func (f *Facts) workloadHasRecovered(a Firing) bool {
 	case "DeploymentReplicasMissing": // Its rule counts the pods that have been ready for minReadySeconds.
 		available, _ := h.Last().Resource.Lookup("kube_deployment_status_replicas_available")
 		return int(available) >= readiness.Desired
+	case "DaemonSetPodsMissing", "DaemonSetRolloutStuck": // Their rules ignore the pods of nodes that are not ready.
+		return readiness.Ready+f.podsOnLostNodes(ownerOfAlert(a)) >= readiness.Desired
 	default:
 		return !readiness.Lacks()
 	}
+}
+
+func (f *Facts) podsOnLostNodes(w owner) (count int) {
+	for _, pod := range f.podsOf(w) {
+		if notReady(f.Nodes[pod.Pod.Node]) {
+			count++
+		}
+	}
+	return count
 }
 
 // containersRun reports whether a container of a pod runs or has succeeded, or each of them if the name is empty.

@@ -177,10 +177,11 @@ test-outages: ### test outages of a database and a store in real time, for 35 mi
 test-scale: ### test 5000 nodes with faults, and gossip with 300 members, for 20 minutes
 	ROLLCALL_NODES=$(SCALE_NODES) ROLLCALL_SCALE=$(SCALE_GOSSIP) $(SOAK_TEST) -p 1 -run '^(TestUnderFire|TestScale)$$' ./e2e/fleet ./e2e/live/gossip
 
-test-random: ### test the ring with damaged files, and with random faults for SOAK (1h); then queries of random fleets
+test-random: ### test the ring with damaged files, and with random faults for SOAK (1h); then queries and alerts of random fleets
 	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles_Slow|TestMetamorphic_Slow)$$' ./agent/ring
 	$(SOAK_TEST) -run '^TestAnswersAreTrue$$' ./e2e/simulated -seed $$(date +%s) -seeds 200
 	$(SOAK_TEST) -run '^TestScrapedResultsAreTrueAndAvailable$$' ./e2e/simulated -seed $$(date +%s) -seeds 20
+	$(SOAK_TEST) -run '^TestOutagesPageAndOrdinaryLifeDoesNot$$' ./e2e/simulated -seed $$(date +%s) -seeds 200
 
 # go test fuzzes one function at a time.
 test-fuzz: ### run each fuzz test for FUZZ_TIME (1m)

@@ -46,6 +46,7 @@ func TestDirection(t *testing.T) {
 		{"the demo has no Kubernetes client or server", "e2e/fleet", []string{
 			"k8s.io/api", "k8s.io/apiserver", "k8s.io/client-go/informers", "k8s.io/client-go/kubernetes",
 		}, false},
+		{"the judge of alerts has its own truth", "e2e/harness/paging", []string{"agent", "aggregator", "pkg"}, false},
 		{"the plugin has no API server", "aggregator/kubectl-rollcall", []string{"k8s.io/apiserver"}, false},
 		// The agent needs only Prometheus' labels, chunks and parser. These have hundreds of dependencies.
 		{"the agent has no Prometheus server", "agent", []string{

@@ -1,0 +1,81 @@
+package paging
+
+import "time"
+
+// A FaultKind describes how the manual promises to report a kind of fault.
+type FaultKind struct {
+	name string
+	// One of alerts must fire once the fault is overdue. effects may fire as well.
+	alerts, effects []string
+	critical        bool
+	// problems has the types of entries that may report the fault. If it is empty, the list reports only the alert.
+	problems []string
+	// pendingFor is the time for which the alert's condition must hold anew after Rollcall has been blind.
+	pendingFor time.Duration
+	// keptFor is how long the alert outlasts the fault: keep_firing_for, and the window of its expression.
+	keptFor time.Duration
+	// measuredFor is how much longer the list may state the fault, because only samples show its end.
+	measuredFor time.Duration
+	// isCounted is set if one alert counts the faults of a namespace or of the cluster. No silence of an object covers it.
+	isCounted bool
+	// needsSamples is set if the alert keeps its state while a node has no samples.
+	needsSamples bool
+}
+
+func (k *FaultKind) String() string { return k.name }
+
+// The kinds of faults, as in docs/reference/alerts.md and docs/reference/problems.md.
+var (
+	noReadyPod = &FaultKind{
+		name: "has no ready pod", alerts: []string{"WorkloadDown"}, critical: true, problems: []string{"no_ready_pod"},
+		pendingFor: 2 * time.Minute, keptFor: time.Minute + 80*time.Second,
+	}
+	lacksPods = &FaultKind{
+		name:       "lacks ready pods",
+		alerts:     []string{"DeploymentReplicasMissing", "StatefulSetReplicasMissing", "StatefulSetRolloutStuck", "DaemonSetPodsMissing", "DaemonSetRolloutStuck"},
+		pendingFor: 15*time.Minute + settleTime, keptFor: 10 * time.Minute,
+	}
+	stalledRollout = &FaultKind{
+		name: "is past its progress deadline", alerts: []string{"DeploymentRolloutStuck"}, pendingFor: time.Minute,
+	}
+	crashLoop = &FaultKind{
+		name: "crashes", alerts: []string{"ContainerCrashLooping"}, critical: true, problems: []string{"crash_loop"},
+		pendingFor: 2 * time.Minute, keptFor: 10*time.Minute + 90*time.Second,
+	}
+	missingImage = &FaultKind{
+		name: "lacks its image", alerts: []string{"ContainerCannotStart"}, critical: true, problems: []string{"cannot_start"},
+		pendingFor: 5 * time.Minute, keptFor: 2 * time.Minute,
+	}
+	unscheduled = &FaultKind{
+		name: "waits for a node", alerts: []string{"PodsUnschedulable"}, problems: []string{"pending"}, isCounted: true,
+		pendingFor: 2 * time.Minute, keptFor: 5 * time.Minute,
+	}
+	// stranded raises no alert, because the pod's node does.
+	stranded  = &FaultKind{name: "waits on a node that is off", problems: []string{"pending"}}
+	failedJob = &FaultKind{
+		name: "has failed its last run", alerts: []string{"CronJobFailing"}, keptFor: 2 * time.Minute,
+	}
+	failingRequests = &FaultKind{
+		name: "fails requests", alerts: []string{"WorkloadRequestsFailing"}, effects: []string{"WorkloadRolloutRegressed"}, critical: true,
+		problems: []string{"failing_requests", "bad_rollout"}, needsSamples: true,
+		pendingFor: 3 * time.Minute, keptFor: 6 * time.Minute, measuredFor: 3 * time.Minute,
+	}
+	targetDown = &FaultKind{
+		name: "cannot be scraped", alerts: []string{"ScrapeTargetDown"}, needsSamples: true,
+		pendingFor: 15 * time.Minute, keptFor: 5*time.Minute + 30*time.Second, measuredFor: 90 * time.Second,
+	}
+	nodeDown = &FaultKind{
+		name: "is off", alerts: []string{"NodeNotReady"}, critical: true, problems: []string{"node_not_ready", "node_missing"},
+		pendingFor: 2 * time.Minute, keptFor: 2 * time.Minute,
+	}
+	silentKubelet = &FaultKind{
+		name: "has a kubelet that serves no samples", alerts: []string{"RollcallNodesMissing"}, problems: []string{"node_missing"}, isCounted: true,
+		pendingFor: 10 * time.Minute, keptFor: 5 * time.Minute, needsSamples: true,
+	}
+	apiServerDown = &FaultKind{
+		name: "has no API server", alerts: []string{"APIServerDown"}, critical: true, problems: []string{"api_server_down"},
+		pendingFor: 2 * time.Minute, keptFor: time.Minute,
+	}
+	// noAggregator raises no alert. It only delays the others.
+	noAggregator = &FaultKind{name: "has no aggregator"}
+)

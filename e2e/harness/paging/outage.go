@@ -1,0 +1,109 @@
+package paging
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/harness/kubemodel"
+)
+
+// The times of docs/reference/alerting.md for which a workload may have no ready pod.
+const (
+	outagePatience = 2 * time.Minute
+	startPatience  = 10 * time.Minute
+	// rolloutLag is how long after the start of an outage a rollout may begin, and still count as its cause.
+	rolloutLag = time.Minute
+)
+
+// An outage is a time in which no pod of a workload serves steadily. Its flags stay set until it ends.
+type outage struct {
+	began time.Time
+	// downtime omits the moments in which a crashing pod is ready.
+	downtime time.Duration
+	// isStart is set for a creation, a start from zero, or a rollout that may stop all pods.
+	isStart bool
+	// lostNode is set if a pod's node is off, and mayMove if Kubernetes is then expected to replace the pod.
+	lostNode, mayMove bool
+	// isBroken is set if the workload cannot become ready by itself, and hasFailed once a container shows that.
+	isBroken, hasFailed bool
+	// isOverdue stays set, because an outage ends only when a pod is ready.
+	isOverdue bool
+}
+
+func (o *observer) observeOutage(w *kubemodel.Workload, pods []*kubemodel.Pod, h *workloadHistory) {
+	isWanted := w.Replicas > 0 || w.Kind == kubemodel.DaemonSet
+	if !isWanted || slices.ContainsFunc(pods, servesSteadily) {
+		h.wasUp = isWanted
+		h.outage = nil
+		return
+	}
+	if h.outage == nil {
+		h.outage = &outage{began: o.Cluster.Now, isStart: !h.wasUp}
+	}
+	h.outage.update(w, o.Cluster.Now)
+	o.faultOf(w, noReadyPod).setGrade(h.outage.grade(w, pods, o.Cluster.Now))
+}
+
+func (o *outage) update(w *kubemodel.Workload, now time.Time) {
+	if !slices.ContainsFunc(w.Pods, (*kubemodel.Pod).IsServing) {
+		o.downtime += kubemodel.Tick
+	}
+	mayStopAllPods := w.Kind != kubemodel.Deployment || w.Recreate
+	if w.RollingOut && mayStopAllPods && now.Sub(o.began) <= rolloutLag {
+		o.isStart = true
+	}
+	o.isBroken = o.isBroken || w.Behaviour().Refused
+	for _, p := range w.Pods {
+		b := p.Behaviour
+		o.isBroken = o.isBroken || b.CrashAfter > 0 || b.Unready || b.BadImage
+		o.hasFailed = o.hasFailed || p.Crashing || p.LacksImage()
+		if p.Node == nil || !p.Node.Off {
+			continue
+		}
+		o.lostNode = true
+		isNodeGoing := p.Node.Spot || !p.Node.Exists()
+		o.mayMove = o.mayMove || w.Kind == kubemodel.Deployment || (w.Kind == kubemodel.StatefulSet && isNodeGoing)
+	}
+}
+
+// grade returns the present grade. An early alert about a broken workload is no false alarm.
+func (o *outage) grade(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) grade {
+	g := gradeBy(o.downtime, o.patience(w, pods, now))
+	o.isOverdue = o.isOverdue || g == overdue
+	switch {
+	case o.isOverdue:
+		return overdue
+	case o.isBroken:
+		return suspect
+	default:
+		return g
+	}
+}
+
+// patience returns the downtime that the manual allows.
+func (o *outage) patience(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) time.Duration {
+	isPlaceholder := w.Priority < 0 && !o.isBroken
+	if isPlaceholder || o.awaitsStartupProbes(w, pods, now) {
+		return never
+	}
+	patience := outagePatience
+	switch {
+	case o.isStart && !o.hasFailed:
+		patience = max(startPatience, w.ProgressDeadline)
+	case o.isStart, o.mayMove:
+		patience = startPatience
+	}
+	if o.lostNode { // Kubernetes notices the loss only then.
+		patience += kubemodel.NodeGrace
+	}
+	return patience
+}
+
+// awaitsStartupProbes reports whether all pods are new, and still within their startup probe.
+func (o *outage) awaitsStartupProbes(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) bool {
+	isStarting := func(p *kubemodel.Pod) bool {
+		isNew := !p.Created.Before(o.began.Add(-rolloutLag))
+		return isNew && !p.HasStarted() && now.Sub(p.Created) < w.StartupProbe
+	}
+	return !o.hasFailed && len(pods) > 0 && countPods(pods, isStarting) == len(pods)
+}

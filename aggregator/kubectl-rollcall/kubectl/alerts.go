@@ -81,10 +81,7 @@ func (r *alertReport) tables() []table {
 		objectColumn(subjects), {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
 	}}
 	for _, a := range r.Alerts {
-		text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
-		if a.Held != "" {
-			text += " The alert keeps its state: " + sentence(a.Held)
-		}
+		text := detailOf(a)
 		if a.NoReceiver {
 			text = "No receiver gets this alert. " + text
 		}
@@ -101,6 +98,22 @@ func (r *alertReport) tables() []table {
 		})
 	}
 	return []table{t}
+}
+
+// detailOf returns the text of an alert, and why it has its state although its rule suggests another.
+func detailOf(a alerts.Alert) string {
+	text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
+	note := a.Annotations.Get(alert.NoteAnnotation)
+	switch {
+	case a.Held != "":
+		return text + " The alert keeps its state: " + sentence(a.Held)
+	case !a.KeepFiringSince.IsZero():
+		return "Not seen in the last evaluation, but not resolved yet: " + text
+	case a.State == alert.Pending && note != "":
+		return note + " " + text
+	default:
+		return text
+	}
 }
 
 func (r *alertReport) remarks() (lines []string) {

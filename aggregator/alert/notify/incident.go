@@ -20,8 +20,8 @@ import (
 
 const (
 	// A rule opens at most maxBurst incidents for the workloads of a namespace within burstWindow.
-	// More indicate a common cause, such as a dead node.
-	maxBurst, burstWindow = 10, 10 * time.Minute
+	// That covers the pods of a dead node, and keeps one namespace from filling the ledger at once.
+	maxBurst, burstWindow = 100, 10 * time.Minute
 	// incidentSeparator follows the key of the common group in the key of a workload's incident.
 	incidentSeparator = "-"
 )

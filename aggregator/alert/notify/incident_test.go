@@ -94,7 +94,7 @@ func TestIncidents(t *testing.T) {
 			var alerts []alert.Alert
 			want := []string{"cart", "pay"}
 			for i := range maxBurst {
-				name := fmt.Sprint("w", i)
+				name := fmt.Sprintf("w%03d", i)
 				alerts = append(alerts, withLabel(podOf(name, "1"), "namespace", "preview"))
 				want = append(want, name)
 			}

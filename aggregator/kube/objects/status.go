@@ -1,7 +1,9 @@
 package objects
 
 import (
+	"errors"
 	"fmt"
+	"net/url"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -81,5 +83,13 @@ func (s *status) report(failed *watcher.Failure) {
 		s.recorder.SetStatus(s.kind, changelog.Status{Unwatched: refusal})
 		return
 	}
-	s.recorder.SetStatus(s.kind, changelog.Status{Failing: fmt.Sprintf("%s %s: %v", failed.Verb, s.resource, failed.Err), Since: failed.Since.Unix()})
+	s.recorder.SetStatus(s.kind, changelog.Status{Failing: fmt.Sprintf("%s %s: %v", failed.Verb, s.resource, withoutURL(failed.Err)), Since: failed.Since.Unix()})
+}
+
+// withoutURL returns the cause of a request's error. The URL of a watch is long, and tells users nothing.
+func withoutURL(err error) error {
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		return request.Err
+	}
+	return err
 }

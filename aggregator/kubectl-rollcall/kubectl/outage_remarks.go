@@ -60,11 +60,15 @@ func (o outage) explains(a covered.Absence) bool {
 func outageRemarks(outages []outage, zone *time.Location) (lines []string) {
 	earlier := max(0, len(outages)-namedInRemark)
 	for _, o := range outages[earlier:] {
+		when := fmt.Sprintf("from %s to %s", moment(o.From, zone), moment(o.To, zone))
+		if o.To-o.From <= 1 { // A report of the present has only that second of the outage.
+			when = "at " + moment(o.From, zone)
+		}
 		effect := "the states of that time are the last known"
 		if o.lacksMetrics {
 			effect += ", and some metrics are missing"
 		}
-		lines = append(lines, fmt.Sprintf("The API server was down or could not be read from %s to %s, so %s.", moment(o.From, zone), moment(o.To, zone), effect))
+		lines = append(lines, fmt.Sprintf("The API server was down or could not be read %s, so %s.", when, effect))
 	}
 	if earlier > 0 {
 		lines = append(lines, fmt.Sprintf("In total, that happened %d times in this period.", len(outages)))

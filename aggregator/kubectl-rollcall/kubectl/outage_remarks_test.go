@@ -42,3 +42,11 @@ func TestFailingWatchOfOneKindIsNoOutage(t *testing.T) {
 		t.Errorf("got %q, want one remark that names the kind", got)
 	}
 }
+
+func TestOutageOfThePresentHasNoEnd(t *testing.T) {
+	c := coverage{history: client.Coverage{Unwatched: []covered.Absence{{Kind: "Pod", From: 3600, To: 3601, Why: covered.WhyWatchFailed}}}}
+	const want = "The API server was down or could not be read at 1970-01-01 01:00:00, so the states of that time are the last known."
+	if got := strings.Join(c.remarks(time.UTC), "\n"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

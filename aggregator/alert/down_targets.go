@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
@@ -94,15 +95,27 @@ func (w *workloads) areExpectedDown(e *entry, down downTargets) bool {
 	return !slices.ContainsFunc(counted, func(t downTarget) bool { return !w.isExpectedDown(e.Namespace(), t) })
 }
 
+// isExpectedDown reads the current objects, whereas the rule has read older scrapes. A target therefore stays expected to be
+// down for a while after its pod has started, or its node has returned.
 func (w *workloads) isExpectedDown(namespace string, t downTarget) bool {
+	recently := time.Now().Add(-aftermath).Unix()
 	if _, pod, exists := w.objects.Current(state.KindPod, namespace, t.pod); exists {
-		if health.AwaitsStartupProbe(pod) {
+		if health.IsNewOrProbing(pod, recently) {
 			return true
 		}
 		t.node = pod.Pod.Node
 	}
+	if w.isDeleted(state.KindPod, namespace, t.pod) || w.isDeleted(state.KindNode, "", t.node) {
+		return true
+	}
 	_, node, exists := w.objects.Current(state.KindNode, "", t.node)
-	return exists && health.IsLost(node)
+	return exists && (health.IsLost(node) || state.ConditionOf(node.Node.Conditions, "Ready").Since > recently)
+}
+
+// isDeleted reports whether an object existed recently, and no longer does.
+func (w *workloads) isDeleted(kind state.Kind, namespace, name string) bool {
+	_, _, exists := w.objects.Current(kind, namespace, name)
+	return !exists && len(w.objects.Recent(kind, namespace, name)) > 0
 }
 
 // countedSeries returns an expression without its outer aggregations.

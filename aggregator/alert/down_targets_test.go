@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -23,21 +24,34 @@ func (podsOfDeployments) Latest(kind state.Kind, _, name string) *state.Object {
 	return &state.Object{Owners: []state.Owner{{Kind: state.KindDeployment, Name: owner}}, Pod: &state.Pod{Node: node}}
 }
 
-// Current returns any pod or node. The pods of the Deployment "slow" are starting, and the node "off" is not ready.
+// Current returns any pod or node. The names "slow", "new" and "gone" of Deployments, and "off" and "back" of nodes, select their states.
 func (p podsOfDeployments) Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool) {
 	if kind == state.KindNode {
 		ready := state.Condition{Type: "Ready", Status: "True"}
 		if name == "off" {
 			ready.Status = "Unknown"
 		}
+		if name == "back" {
+			ready.Since = time.Now().Unix() - 60
+		}
 		return state.Ref{}, &state.Object{Node: &state.Node{Conditions: []state.Condition{ready}}}, true
 	}
 	pod := p.Latest(kind, namespace, name)
-	if pod == nil || name == "" {
+	if pod == nil || name == "" || strings.HasPrefix(name, "gone-") {
 		return state.Ref{}, nil, false
 	}
 	pod.Pod.Containers = []state.ContainerStatus{{Probing: strings.HasPrefix(name, "slow-")}}
+	if strings.HasPrefix(name, "new-") {
+		pod.Created = time.Now().Unix() - 60
+	}
 	return state.Ref{}, pod, true
+}
+
+func (p podsOfDeployments) Recent(kind state.Kind, namespace, name string) []*state.Object {
+	if kind != state.KindPod || name == "" {
+		return nil
+	}
+	return []*state.Object{p.Latest(kind, namespace, name)}
 }
 
 // alertOfTargets returns the alert about some targets of one job that are down, after it was due to fire.
@@ -72,6 +86,9 @@ func TestTargetsThatAreExpectedToBeDown(t *testing.T) {
 	}{
 		"a pod":                      {[]string{"pod=web-n1"}, Firing},
 		"a pod that starts":          {[]string{"pod=slow-n1"}, Pending},
+		"a node that is just back":   {[]string{"pod=web-back"}, Pending},
+		"a new pod of the same name": {[]string{"pod=new-n1"}, Pending},
+		"a deleted pod":              {[]string{"pod=gone-n1"}, Pending},
 		"a node that is off":         {[]string{"pod=web-off", "node=off"}, Pending},
 		"one of two nodes is off":    {[]string{"pod=web-off", "pod=web-n1"}, Firing},
 		"a target without an object": {[]string{"instance=db:9100"}, Firing},

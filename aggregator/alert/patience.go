@@ -13,7 +13,7 @@ import (
 // This file holds the conditions of built-in rules that PromQL cannot express. Each depends only on the alert's objects, and
 // never on another alert, because a receiver may not get that one.
 
-// aftermath is how long after an outage an autoscaler may still lack the metrics of the new pods.
+// aftermath is how long after an outage the metrics of the new pods may still be missing.
 const aftermath = 5 * time.Minute
 
 const (

@@ -60,7 +60,12 @@ func isProbing(pod *state.Object) bool {
 	return slices.ContainsFunc(pod.Pod.Containers, func(c state.ContainerStatus) bool { return c.Probing })
 }
 
-// AwaitsStartupProbe reports whether a pod is within a startup probe, and none of its containers has failed.
-func AwaitsStartupProbe(pod *state.Object) bool { return isProbing(pod) && !hasFailed(pod) }
+// IsNewOrProbing reports whether a pod is within a startup probe, or was created or became ready after a time, in Unix
+// seconds. It reports false once a container has failed.
+func IsNewOrProbing(pod *state.Object, after int64) bool {
+	ready := state.ConditionOf(pod.Pod.Conditions, "Ready")
+	isNew := pod.Created > after || (ready.Status == "True" && ready.Since > after)
+	return (isNew || isProbing(pod)) && !hasFailed(pod)
+}
 
 func isStarting(pod *state.Object) bool { return pod.Pod.Phase == "Pending" || isProbing(pod) }

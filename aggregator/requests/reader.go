@@ -54,7 +54,7 @@ func (r *reader) withoutLacks(run func()) {
 	r.lacks = r.lacks[:noted]
 }
 
-// Revisions lists those of a workload, without their usage. *workload.Source implements it.
+// Revisions lists the revisions of a workload, without their usage. *workload.Source implements it.
 type Revisions interface {
 	Revisions(ctx context.Context, q apiv1.WorkloadRequest) ([]apiv1.Revision, coverage.Coverage, error)
 }

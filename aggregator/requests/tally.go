@@ -127,7 +127,7 @@ func (t tally) ageOf(isSelected func(owner string) bool, scraped scrapes) age {
 	return established
 }
 
-// tallies returns those of a workload, or of all if w is nil, in equal parts of a span.
+// tallies returns a tally for each equal part of a span. It counts one workload, or all workloads if w is nil.
 func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p Span, parts int) []tally {
 	step := p.seconds() / int64(parts)
 	all := make([]tally, parts)

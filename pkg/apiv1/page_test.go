@@ -91,7 +91,8 @@ func TestShortPageIsFilledWhileTimeRemains(t *testing.T) {
 		if len(names) != 0 || page.Continue == "" || !page.TotalIsEstimate {
 			t.Fatalf("a slow source gave %+v", page)
 		}
-		if _, names = getPage(t, complete(fleet(t)), path+"&continue="+page.Continue); !slices.Equal(names, []string{"job", "cart"}) {
+		_, names = getPage(t, complete(fleet(t)), path+"&continue="+page.Continue)
+		if !slices.Equal(names, []string{"job", "cart"}) {
 			t.Errorf("the next page has %q", names)
 		}
 	})

@@ -33,7 +33,8 @@ type call struct {
 	err    error
 
 	mu sync.Mutex
-	// reserve is that of the fan-out, or nil once the round no longer waits. The limit of one response still applies.
+	// reserve reserves memory in the fan-out's budget. It is nil once the round no longer waits. The limit of one response
+	// still applies.
 	reserve func(bytes int) bool
 }
 

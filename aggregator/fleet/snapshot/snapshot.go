@@ -71,7 +71,7 @@ type Snapshot struct {
 	pods  index.Pods
 	swept int64 // slot in which expired pods were last removed
 	round *round
-	// lastSlot and lastExpected are those of the newest round.
+	// lastSlot and lastExpected are the slot and the expected nodes of the newest round.
 	lastSlot     int64
 	lastExpected []string
 	late         []lateReply // not applied yet

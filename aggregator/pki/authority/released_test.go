@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
-// recordedObjects holds the data of a fresh installation's objects, by their names. Its time is that of synctest.
+// recordedObjects holds the data of a fresh installation's objects, by their names. Their times come from synctest's clock.
 type recordedObjects struct {
 	Secrets    map[string]map[string][]byte `json:"secrets"`
 	ConfigMaps map[string]map[string]string `json:"configMaps"`

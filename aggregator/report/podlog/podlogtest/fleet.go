@@ -189,7 +189,10 @@ func Terminates(at int64, reason, phase string) func(*state.Object) {
 func Restarts(at int64) func(*state.Object) {
 	return func(o *state.Object) {
 		c := &o.Pod.Containers[0]
-		c.Running, c.Restarts, c.Last, c.Terminated = at, c.Restarts+1, c.Terminated, nil
+		c.Running = at
+		c.Restarts++
+		c.Last = c.Terminated
+		c.Terminated = nil
 	}
 }
 

@@ -3,7 +3,6 @@ package problems
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -36,20 +35,20 @@ func mergeIncidents(f *Facts, all []Problem) []Problem {
 		}
 	}
 	for _, in := range incidentsOf(all) {
-		cause := in.merge(f)
-		if cause == nil || cause != in.down {
+		cause, effects := in.causeAndEffects(f)
+		if cause == nil {
 			continue
 		}
-		node := f.failedNodeOf(in.workload, nodes)
-		if node == nil || node.workloads == maxWorkloadsOfNode {
-			continue
+		if cause == in.down {
+			node := f.failedNodeOf(in.workload, nodes)
+			if node != nil && node.workloads < maxWorkloadsOfNode {
+				node.absorbOutage(in.workload, in.down)
+				cause = node
+			}
 		}
-		// A node has the workloads of several namespaces.
-		w := in.workload
-		cause.Detail = strings.Replace(cause.Detail, health.NoReadyPod(w.Kind, w.Name), health.NoReadyPod(w.Kind, w.namespace+"/"+w.Name), 1)
-		cause.related = append(cause.related, w)
-		node.absorb(cause)
-		node.workloads++
+		for _, effect := range effects {
+			cause.absorb(effect)
+		}
 	}
 	return slices.DeleteFunc(all, func(p Problem) bool { return p.absorbed })
 }
@@ -84,24 +83,19 @@ func incidentsOf(all []Problem) (incidents []*incident) {
 	return incidents
 }
 
-// merge merges the effects into the entry of their cause, and returns that entry. It returns nil if there is no effect.
-func (in *incident) merge(f *Facts) *Problem {
-	effect := cmp.Or(in.down, in.failing, in.rollout)
-	if effect == nil && len(in.withoutMetrics) == 0 {
-		return nil
+// causeAndEffects returns the entry of the cause, and the other entries that it explains. cause is nil if there is no effect.
+func (in *incident) causeAndEffects(f *Facts) (cause *Problem, effects []*Problem) {
+	first := cmp.Or(in.down, in.failing, in.rollout)
+	if first == nil && len(in.withoutMetrics) == 0 {
+		return nil, nil
 	}
-	cause, isDown := in.causeInPods(f, effect)
-	cause = cmp.Or(cause, effect)
-	effects := []*Problem{in.down, in.failing, in.rollout}
+	cause, isDown := in.causeInPods(f, first)
+	cause = cmp.Or(cause, first)
+	effects = []*Problem{in.down, in.failing, in.rollout}
 	if isDown {
 		effects = append(effects, in.withoutMetrics...)
 	}
-	for _, p := range effects {
-		if p != nil && p != cause {
-			cause.absorb(p)
-		}
-	}
-	return cause
+	return cause, slices.DeleteFunc(effects, func(p *Problem) bool { return p == nil || p == cause })
 }
 
 // causeInPods returns the entry about pods that explains the first effect, or nil. It also reports whether no pod of the
@@ -145,6 +139,15 @@ func (f *Facts) failedNodeOf(w owner, nodes map[string]*Problem) (first *Problem
 		}
 	}
 	return first
+}
+
+// absorbOutage adds the outage of a workload to the entry of its node. The text names the namespace, because a node
+// has the workloads of several namespaces.
+func (p *Problem) absorbOutage(w owner, outage *Problem) {
+	outage.Detail = health.NoReadyPod(w.Kind, w.namespace+"/"+w.Name)
+	p.absorb(outage)
+	p.related = append(p.related, w)
+	p.workloads++
 }
 
 // absorb adds the text, the severity and the types of an effect to p.

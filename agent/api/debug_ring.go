@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -66,30 +65,28 @@ func (p *ringPage) storeProblems() (problems []string) {
 	return problems
 }
 
-// remedy suggests a fix for an unwritable store, based on the error's text.
+// remedy suggests a fix for an unwritable store.
 func (p *ringPage) remedy() string {
-	mentions := func(texts ...string) bool {
-		return slices.ContainsFunc(texts, func(t string) bool { return strings.Contains(p.Error, t) })
-	}
-	switch {
-	case mentions("no space", "no room", "quota"):
+	switch p.Fault {
+	case ring.NoSpace:
 		free := ""
 		if p.FreeBytes > 0 {
 			free = fmt.Sprintf(" (%s are left)", obs.Bytes(p.FreeBytes))
 		}
 		return fmt.Sprintf("Free some space there%s, or lower --max-disk; it is tried again every minute.", free)
-	case mentions("permission denied", "not permitted"):
+	case ring.NoPermission:
 		return fmt.Sprintf("Let the agent's user write to %s. It is tried again every minute.", p.Dir)
-	case mentions("read-only file system"):
+	case ring.ReadOnlyVolume:
 		return "Mount the volume writable; a file system that the kernel made read-only had errors: see the node's kernel log."
-	case mentions("in use by another"):
+	case ring.InUse:
 		return "Is another agent running on this node, or the one before it still stopping?"
-	case mentions("schema version"):
+	case ring.OtherSchema:
 		return "The store on disk is left as it is."
-	case mentions("has not responded", "input/output error"):
+	case ring.FailingDisk:
 		return "See the node's kernel log and the load of its disk; a broken disk has to be replaced."
+	default:
+		return "See the agent's log, and the node's disk."
 	}
-	return "See the agent's log, and the node's disk."
 }
 
 // slotProblems describes missing or future samples.

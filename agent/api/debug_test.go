@@ -126,6 +126,7 @@ func TestDebugGolden(t *testing.T) {
 		{"ring, no samples", "ring", ringIs(func(s *ring.Status) { s.Newest -= 600; s.Open.Last = s.Newest })},
 		{"ring, in memory", "ring", ringIs(func(s *ring.Status) {
 			s.State, s.Error, s.Unstored = "memory", "open the ring in /var/lib/rollcall: no space left on device", 7
+			s.Fault = ring.NoSpace
 			s.Blocks = []ring.BlockInfo{}
 		})},
 		{"roster", "roster", nil},

@@ -342,7 +342,7 @@ func TestDiskHangs(t *testing.T) {
 		if err := r.Append(t0, at(t0, 3)); !errors.Is(err, ErrNotStored) {
 			t.Fatal(err)
 		}
-		if s := r.Status(); s.State != InMemory || s.Newest != t0 || !strings.Contains(s.Error, "has not responded") {
+		if s := r.Status(); s.State != InMemory || s.Newest != t0 || s.Fault != FailingDisk {
 			t.Fatalf("status %+v", s)
 		}
 		if err := r.Close(); err == nil || !strings.Contains(err.Error(), "has not responded") {

@@ -280,7 +280,7 @@ func (r *Ring) Err() error {
 // state is like Err, but the caller holds r.mu.
 func (r *Ring) state() error {
 	if d := r.busyFor(); d >= r.cfg.DiskTimeout {
-		return fmt.Errorf("the disk of %s has not responded for %v: check its load, and whether it is broken", r.cfg.Dir, d.Truncate(time.Second))
+		return fmt.Errorf("the disk of %s %w for %v: check its load, and whether it is broken", r.cfg.Dir, errNoResponse, d.Truncate(time.Second))
 	}
 	return r.err
 }

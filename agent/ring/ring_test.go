@@ -655,7 +655,7 @@ func TestStoreOfAnotherVersionIsLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	r = open(t, cfg)
-	if s := r.Status(); s.State != InMemory || !strings.Contains(s.Error, "schema version") {
+	if s := r.Status(); s.State != InMemory || s.Fault != OtherSchema || !strings.Contains(s.Error, "schema version") {
 		t.Fatalf("status %+v", s)
 	}
 	for _, slot := range slots(t0+75, 2*reopenEvery) {

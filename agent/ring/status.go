@@ -118,7 +118,9 @@ type Status struct {
 	// Error is the reason why State is not OnDisk. Since is the time at which that began.
 	Error string    `json:"error,omitempty"`
 	Since time.Time `json:"since,omitzero"`
-	Dir   string    `json:"dir"`
+	// Fault classifies Error.
+	Fault Fault  `json:"-"`
+	Dir   string `json:"dir"`
 	// Oldest is the first slot with samples, and Newest the slot appended last. Both are Unix
 	// seconds, or 0 if the ring is empty.
 	Oldest int64 `json:"oldest"`
@@ -151,6 +153,7 @@ func (r *Ring) Status() Status {
 	}
 	if err := r.state(); err != nil {
 		s.State, s.Error, s.Since = ReadOnly, err.Error(), r.errSince
+		s.Fault = faultOf(err)
 		if r.err == nil {
 			s.Since = r.busy
 		}

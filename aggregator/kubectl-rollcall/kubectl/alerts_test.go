@@ -138,10 +138,18 @@ func TestRulesMarkPartialStates(t *testing.T) {
 	}
 }
 
-func TestCheckNamesTheBeginningOnce(t *testing.T) {
-	const data = `"rules":[{"knownSince":1795230000,"warnings":["the rule reaches before the history, which begins at 2026-11-21T03:00:00Z; earlier data may be missing"]}]`
+func TestCheckStatesACommonWarningOnce(t *testing.T) {
+	// The file needs two requests, so the response stands for four rules.
+	const data = `"rules":[{"warnings":["the history is short"]},{"warnings":["the history is short","a node is missing"]}]`
 	out := callWithData(t, data, "alerts", "check", "testdata/rules.yaml")
-	if strings.Count(out, "reaches before") != 1 || !strings.Contains(out, "rules reaches before") {
-		t.Errorf("got %s", out)
+	if strings.Count(out, "history is short") != 1 || !strings.Contains(out, "Warning for 4 rules: the history is short.") {
+		t.Errorf("the common warning is not stated once:\n%s", out)
+	}
+	if !strings.Contains(out, "Warning: a node is missing.") {
+		t.Errorf("the rare warning is not in its rows:\n%s", out)
+	}
+	wide := callWithData(t, data, "alerts", "check", "testdata/rules.yaml", "-o", "wide")
+	if strings.Count(wide, "history is short") != 4 {
+		t.Errorf("the wide table lacks warnings:\n%s", wide)
 	}
 }

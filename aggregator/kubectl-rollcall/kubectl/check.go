@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
@@ -207,6 +207,7 @@ func (r *checkReport) tables() []table {
 		{title: "RULE"}, {title: "NAMESPACE", rank: 1}, {title: "OBJECT"}, {title: "FIRED"}, {title: "TIME"},
 		{title: "LAST START", rank: 2}, {title: "LAST END", rank: 3}, {title: "LABELS", rank: onlyWide},
 	}}
+	common := r.commonWarnings()
 	for _, one := range r.Rules {
 		if one.Error != "" && one.Total == 0 {
 			rules.rows = append(rules.rows, []string{one.Name, one.File, "-", "-", "-", "Not evaluated: " + sentence(one.Error)})
@@ -223,7 +224,7 @@ func (r *checkReport) tables() []table {
 			notes = append(notes, "Only the longest alerts are listed.")
 		}
 		for _, w := range one.Warnings {
-			if w != alert.BeforeHistory(one.KnownSince) { // A remark states it once.
+			if common[w] == 0 {
 				notes = append(notes, "Warning: "+sentence(w))
 			}
 		}
@@ -249,8 +250,9 @@ func (r *checkReport) remarks() []string {
 	if len(r.Rules) == 0 && !r.End.IsZero() {
 		lines = append(lines, "Only alerting rules are replayed, and there are none.")
 	}
-	if remark := r.historyRemark(); remark != "" {
-		lines = append(lines, remark)
+	common := r.commonWarnings()
+	for _, warning := range slices.Sorted(maps.Keys(common)) {
+		lines = append(lines, fmt.Sprintf("Warning for %d rules: %s", common[warning], sentence(warning)))
 	}
 	if r.needsScraping {
 		lines = append(lines, "If Rollcall scrapes the metrics of your applications, add --scrape.")
@@ -266,21 +268,23 @@ func (r *checkReport) remarks() []string {
 	return append(lines, slices.Compact(notes)...)
 }
 
-// historyRemark counts the rules that reach before the history. It is empty if there are none.
-func (r *checkReport) historyRemark() string {
-	count := 0
-	var begins int64
+// maxRepeats is the number of rows that may repeat a warning. More would bury the notes about single rules.
+const maxRepeats = 3
+
+// commonWarnings counts the rules of each warning that a remark states once, instead of in each row. The wide table
+// keeps all warnings in its rows.
+func (r *checkReport) commonWarnings() map[string]int {
+	if r.wide {
+		return nil
+	}
+	counts := map[string]int{}
 	for _, one := range r.Rules {
-		if one.KnownSince != 0 {
-			count++
-			begins = one.KnownSince
+		for _, warning := range one.Warnings {
+			counts[warning]++
 		}
 	}
-	if count == 0 {
-		return ""
-	}
-	const text = "The replay of %s reaches before the history, which begins at %s; earlier data may be missing."
-	return fmt.Sprintf(text, obs.Count(count, "rule"), time.Unix(begins, 0).UTC().Format(time.RFC3339))
+	maps.DeleteFunc(counts, func(_ string, rules int) bool { return rules <= maxRepeats })
+	return counts
 }
 
 // records has a row for each listed alert, and for each rule without one.

@@ -2,6 +2,8 @@ package promql
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -38,5 +40,22 @@ func TestTexts(t *testing.T) {
 	}
 	if !slices.Equal(infos, wantInfos) {
 		t.Errorf("infos %q, want %q", infos, wantInfos)
+	}
+}
+
+// Prometheus' protocol has only the texts of infos, so the page finds the start of the history by its words.
+func TestPageRecognizesTheStartOfTheHistory(t *testing.T) {
+	script, err := os.ReadFile("../../pkg/web/page/queryrun.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	literal := regexp.MustCompile(`const beforeHistory = /(.+)/;`).FindSubmatch(script)
+	if literal == nil {
+		t.Fatal("the page has no pattern for the info")
+	}
+	info := beforeHistory(0).Error()
+	found := regexp.MustCompile(string(literal[1])).FindStringSubmatch(info)
+	if len(found) != 2 || found[1] != "1970-01-01T00:00:00Z" {
+		t.Errorf("the pattern %s finds %q in %q", literal[1], found, info)
 	}
 }

@@ -85,7 +85,7 @@ func (w *wiring) wireAlerts() error {
 		Silences: silences,
 		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, w.log, w.registry)
-	notifier.SetNames(func() notify.Names { return currentNames(manager, w.recorder) })
+	notifier.SetNames(func() notify.Names { return currentNames(manager, w.recorder, cfg.Alerts.Labels) })
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
 	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, w.kube, w.plane)) }
@@ -106,14 +106,14 @@ func (w *wiring) wireAlerts() error {
 }
 
 // currentNames returns the namespaces and the alerting rules that the selectors of receivers can match.
-func currentNames(manager *alert.Manager, recorder *changelog.Recorder) notify.Names {
+func currentNames(manager *alert.Manager, recorder *changelog.Recorder, external map[string]string) notify.Names {
 	namespaces := map[string]bool{}
-	rules := map[string]bool{}
+	var rules []notify.Rule
 	recorder.EachCurrent(state.KindNamespace, func(ref state.Ref, _ *state.Object) { namespaces[ref.Name] = true })
 	for _, g := range manager.Groups(nil) {
 		for _, r := range g.Rules {
 			if r.Alert != "" && r.Health != alert.Replaced {
-				rules[r.Alert] = true
+				rules = append(rules, notify.DescribeRule(r.Rule, g.Source, g.Namespace, external))
 			}
 			for _, a := range r.Alerts { // A rule may give the label any value.
 				namespaces[a.Namespace()] = true
@@ -121,7 +121,8 @@ func currentNames(manager *alert.Manager, recorder *changelog.Recorder) notify.N
 		}
 	}
 	delete(namespaces, "")
-	return notify.Names{Namespaces: slices.Sorted(maps.Keys(namespaces)), Alerts: slices.Sorted(maps.Keys(rules))}
+	isUnwatched := recorder.Unrecorded(state.KindNamespace) != nil
+	return notify.Names{Namespaces: slices.Sorted(maps.Keys(namespaces)), LacksNamespaces: isUnwatched, Rules: rules}
 }
 
 func unusableSources(rules *rule.Loader, manager *alert.Manager, kube Connection, plane controlPlane) unusable.Sources {

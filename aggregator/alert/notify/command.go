@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 )
 
@@ -26,7 +24,8 @@ const about = `
 Sends a test alert to each receiver of direct messages, and to each Alertmanager.
 
 It prints the outcome for each, and what each receiver matches today. It fails if a
-line of the file is invalid, a selector cannot match, or a destination fails.
+line of the file is invalid, a selector cannot match, no current rule reaches a
+receiver, or a destination fails. Other names that do not exist get a warning.
 PagerDuty gets an incident of the severity info, and a heartbeat gets one request.
 The namespaces, rules and Alertmanagers are those of the aggregator in the same pod.
 
@@ -108,7 +107,7 @@ func newTestAlert() *alert.Alert {
 func testReceivers(ctx context.Context, file string, current *Names, dial dialFunc, out io.Writer) error {
 	receivers, err := readReceivers(file)
 	errs := []error{err}
-	known := cmp.Or(current, &Names{Alerts: builtinNames()})
+	known := cmp.Or(current, &Names{Rules: builtinRules()})
 	for _, warning := range selectorWarnings(receivers, *known) {
 		errs = append(errs, errors.New(warning))
 	}
@@ -121,32 +120,33 @@ func testReceivers(ctx context.Context, file string, current *Names, dial dialFu
 			continue
 		}
 		fmt.Fprintf(out, "%s: sent\n", r.name)
-		if current == nil || r.kind == heartbeat {
+		if r.kind == heartbeat {
+			continue
+		}
+		if current == nil {
+			if r.isLimited {
+				fmt.Fprintln(out, "  WARNING: without an aggregator, the names in match are not checked")
+			}
 			continue
 		}
 		for _, line := range r.describeMatches(*current) {
 			fmt.Fprintf(out, "  %s\n", line)
 		}
-		if r.minLevel > alert.LevelNone {
-			fmt.Fprintf(out, "  only from the severity %s\n", r.minLevel)
+		warnings, err := r.checkToday(*current)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", r.name, err))
+		}
+		for _, warning := range warnings {
+			fmt.Fprintf(out, "  WARNING: %s\n", warning)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func builtinNames() (names []string) {
-	for _, g := range slices.Concat(rule.Builtin(), rule.BuiltinOfScraping()) {
-		for _, r := range g.Rules {
-			names = append(names, r.Alert)
-		}
-	}
-	return names
-}
-
 // test sends the start and the end of the test alert, or one heartbeat.
 func (r *receiver) test(ctx context.Context, dial dialFunc) error {
 	if r.kind == heartbeat {
-		return r.ping(ctx, dial)
+		return r.testPing(ctx, dial)
 	}
 	a := newTestAlert()
 	s := subjectOf(a, nil)

@@ -105,7 +105,7 @@ func (h *heartbeats) requestAll(ctx context.Context, receivers []*receiver) {
 	errs := make([]error, len(receivers))
 	var wg sync.WaitGroup
 	for i, r := range receivers {
-		wg.Go(func() { errs[i] = r.ping(ctx, h.dial) })
+		wg.Go(func() { _, errs[i] = r.ping(ctx, h.dial) })
 	}
 	wg.Wait()
 	if ctx.Err() != nil {

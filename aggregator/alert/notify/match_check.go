@@ -14,17 +14,23 @@ import (
 
 // Names are the values that a selector can match at the moment.
 type Names struct {
-	// Namespaces may be incomplete, because aggregators need not watch them.
 	Namespaces []string `json:"namespaces"`
-	// Alerts has the names of the alerting rules.
-	Alerts []string `json:"alerts"`
+	// LacksNamespaces is set if Namespaces are not watched. The list then has only those of current alerts.
+	LacksNamespaces bool `json:"lacksNamespaces,omitempty"`
+	// Rules has the alerting rules that are evaluated. Several may have the same name.
+	Rules []Rule `json:"rules"`
 }
 
-func (n Names) of(label string) []string {
-	if label == labels.AlertName {
-		return n.Alerts
+// of returns the sorted values of a label.
+func (n Names) of(label string) (values []string) {
+	if label != labels.AlertName {
+		return n.Namespaces
 	}
-	return n.Namespaces
+	for _, r := range n.Rules {
+		values = append(values, r.Name)
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 var (
@@ -39,7 +45,7 @@ var (
 func selectorWarnings(receivers []*receiver, known Names) (warnings []string) {
 	for _, r := range receivers {
 		for i, selector := range r.matches {
-			if mistake := mistakeIn(selector, known); mistake != "" {
+			if mistake := r.mistakeIn(selector, known); mistake != "" {
 				warnings = append(warnings, fmt.Sprintf("%s: match %d: %s", r.name, i+1, mistake))
 			}
 		}
@@ -48,7 +54,7 @@ func selectorWarnings(receivers []*receiver, known Names) (warnings []string) {
 }
 
 // mistakeIn describes the first mistake of a selector, or returns "".
-func mistakeIn(selector model.Matchers, known Names) string {
+func (r *receiver) mistakeIn(selector model.Matchers, known Names) string {
 	for _, m := range selector {
 		if m.Type != labels.MatchEqual && m.Type != labels.MatchRegexp {
 			continue
@@ -64,6 +70,18 @@ func mistakeIn(selector model.Matchers, known Names) string {
 			return fmt.Sprintf(`it matches nothing, because all conditions on %s must hold at once; for either of two values, write %[1]s=~"a|b"`, m.Name)
 		}
 	}
+	// Users can change their own rules, so only the built-in ones prove a mistake.
+	named := namedValues(selector, labels.AlertName)
+	isOpen := func(name string) bool {
+		rules := slices.DeleteFunc(slices.Clone(known.Rules), func(rule Rule) bool { return rule.Name != name })
+		return len(rules) == 0 || slices.ContainsFunc(rules, func(rule Rule) bool { return !rule.Builtin })
+	}
+	if len(named) == 0 || slices.ContainsFunc(named, isOpen) {
+		return ""
+	}
+	if reached, obstacles := reach(selector, r.minLevel, known.Rules); len(reached) == 0 {
+		return "it matches nothing, because " + listSome(obstacles, maxObstacles, "; ")
+	}
 	return ""
 }
 
@@ -73,18 +91,19 @@ func mistakeInNames(m *labels.Matcher, known Names) string {
 	if len(names) == 0 && m.Name != labels.AlertName {
 		names = literalsOf(m.Value)
 	}
+	current := known.of(m.Name)
 	for _, name := range names {
 		differsInCase := func(other string) bool { return strings.EqualFold(name, other) }
 		switch {
-		case slices.Contains(known.of(m.Name), name):
+		case slices.Contains(current, name):
 		case m.Name != labels.AlertName:
 			if notInNamespace.MatchString(name) {
 				return `no namespace can have that name; use lower case, and for several, write namespace=~"shop|cart" without spaces`
 			}
 		case name == "", name != strings.TrimSpace(name), strings.ContainsAny(name, "|,*"):
 			return `no alert has that name; for several, write alertname=~"WorkloadDown|NodeNotReady" without spaces`
-		case slices.ContainsFunc(known.Alerts, differsInCase):
-			return "no alert has that name; write " + known.Alerts[slices.IndexFunc(known.Alerts, differsInCase)]
+		case slices.ContainsFunc(current, differsInCase):
+			return "no alert has that name; write " + current[slices.IndexFunc(current, differsInCase)]
 		}
 	}
 	return ""
@@ -92,7 +111,7 @@ func mistakeInNames(m *labels.Matcher, known Names) string {
 
 // valuesOf returns all values that a positive matcher accepts, or nil if they are too many.
 func valuesOf(m *labels.Matcher) []string {
-	if m.Type == labels.MatchEqual {
+	if m.Type == labels.MatchEqual || m.Value == "" {
 		return []string{m.Value}
 	}
 	return m.SetMatches()
@@ -117,7 +136,10 @@ func literalsOf(pattern string) (literals []string) {
 
 // matching returns the values of a label that a selector accepts.
 func matching(selector model.Matchers, label string, values []string) []string {
-	return slices.DeleteFunc(slices.Clone(values), func(value string) bool {
-		return slices.ContainsFunc(selector, func(m *labels.Matcher) bool { return m.Name == label && !m.Matches(value) })
-	})
+	return slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !accepts(selector, label, value) })
+}
+
+// accepts reports whether a value meets all conditions of a selector on a label.
+func accepts(selector model.Matchers, label, value string) bool {
+	return !slices.ContainsFunc(selector, func(m *labels.Matcher) bool { return m.Name == label && !m.Matches(value) })
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -76,22 +78,43 @@ func (r *receiver) send(ctx context.Context, dial dialFunc, m *message) error {
 
 var errRateLimited = errors.New("the service ignored the request, because it gets too many; try again in a minute")
 
-// ping requests the URL of a heartbeat. GET is the method that Healthchecks, Dead Man's Snitch and Uptime Kuma all accept.
-func (r *receiver) ping(ctx context.Context, dial dialFunc) error {
+// maxPingResponse is how much of a heartbeat's response is read, in bytes.
+const maxPingResponse = 4 << 10
+
+// ping requests the URL of a heartbeat, and returns the start of the response. GET is the method that Healthchecks,
+// Dead Man's Snitch and Uptime Kuma all accept.
+func (r *receiver) ping(ctx context.Context, dial dialFunc) ([]byte, error) {
 	response, err := send(ctx, newClient(dial, sendTimeout), http.MethodGet, r.url, r.header, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxPingResponse))
 	// Healthchecks.io reports these failures with the status 200: https://healthchecks.io/docs/http_api/
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReason))
 	switch strings.TrimSpace(string(body)) {
 	case "OK (not found)":
-		return errors.New("the service has no check with this URL, so nothing watches the cluster")
+		return nil, errors.New("the service has no check with this URL, so nothing watches the cluster")
 	case "OK (rate limited)":
-		return errRateLimited
+		return nil, errRateLimited
 	}
-	return nil
+	var result struct{ OK *bool }
+	if json.Unmarshal(body, &result) == nil && result.OK != nil && !*result.OK {
+		return nil, errors.New(`the service responds with "ok": false; check the URL, and that its check is active`)
+	}
+	return body, nil
+}
+
+// htmlPage matches a whole web page. Content-Type is no evidence, because many servers send any text as text/html.
+var htmlPage = regexp.MustCompile(`(?is)^\W*<(.*<)?(!doctype html|html|head|body|form|meta|script)[\s>]`)
+
+// testPing is like [receiver.ping], but also fails for a web page. The regular heartbeat accepts a page, because it may
+// come from a service that works.
+func (r *receiver) testPing(ctx context.Context, dial dialFunc) error {
+	body, err := r.ping(ctx, dial)
+	if htmlPage.Match(body) {
+		return errors.New("the response is a web page, such as a login form; use the URL that the service shows for pings, and check that the ping arrives")
+	}
+	return err
 }
 
 // parseReceiver parses a URL. Its errors do not quote it.

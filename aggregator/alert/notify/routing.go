@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -21,6 +22,8 @@ const (
 	debugAddress = "127.0.0.1:9811"
 	// maxShown is the number of names that a description of a selector lists.
 	maxShown = 10
+	// maxObstacles is the number of rules for which a warning gives the reason.
+	maxObstacles = 3
 )
 
 // A routing is the part of /debug/notifications that test-message reads from the aggregator in its pod.
@@ -54,36 +57,120 @@ func fetchRouting(ctx context.Context, dial dialFunc) (*routing, error) {
 // describeMatches returns a line for each selector of a receiver, with the names that it matches.
 func (r *receiver) describeMatches(current Names) (lines []string) {
 	if !r.isLimited {
-		return []string{"gets all namespaces and rules"}
+		lines = append(lines, "gets all namespaces and rules")
 	}
 	for i, selector := range r.matches {
-		namespaces := describeMatching(selector, model.NamespaceLabel, current.Namespaces, "namespaces")
-		rules := describeMatching(selector, labels.AlertName, current.Alerts, "rules")
-		line := fmt.Sprintf("match %d selects %s, and %s", i+1, namespaces, rules)
-		lines = append(lines, line)
+		rules := "all rules"
+		if hasCondition(selector, labels.AlertName) {
+			reached, _ := reach(selector, r.minLevel, current.Rules)
+			rules = describeShare(reached, current.of(labels.AlertName), "rules")
+		}
+		lines = append(lines, fmt.Sprintf("match %d selects %s, and %s", i+1, describeNamespaces(selector, current.Namespaces), rules))
+	}
+	if r.minLevel > alert.LevelNone {
+		lines = append(lines, "only from the severity "+r.minLevel.String())
 	}
 	return lines
 }
 
-// describeMatching describes the current values of a label that a selector accepts. plural names those values.
-func describeMatching(selector model.Matchers, label string, current []string, plural string) string {
-	if !slices.ContainsFunc(selector, func(m *labels.Matcher) bool { return m.Name == label }) {
-		return "all " + plural
+func hasCondition(selector model.Matchers, label string) bool {
+	return slices.ContainsFunc(selector, func(m *labels.Matcher) bool { return m.Name == label })
+}
+
+// describeNamespaces describes the current namespaces that a selector accepts.
+func describeNamespaces(selector model.Matchers, current []string) string {
+	const without = "the alerts without a namespace"
+	names := matching(selector, model.NamespaceLabel, current)
+	switch {
+	case !hasCondition(selector, model.NamespaceLabel):
+		return "all namespaces"
+	case !accepts(selector, model.NamespaceLabel, ""):
+		return describeShare(names, current, "namespaces")
+	case len(names) == 0:
+		return without
 	}
-	names := matching(selector, label, current)
-	shown := slices.Clone(names[:min(len(names), maxShown)])
-	if len(names) > len(shown) {
-		shown = append(shown, fmt.Sprintf("%d more", len(names)-len(shown)))
-	}
-	var parts []string
-	if len(names) > 0 {
-		parts = append(parts, fmt.Sprintf("%d of %d %s (%s)", len(names), len(current), plural, strings.Join(shown, ", ")))
-	}
-	if label == model.NamespaceLabel && len(matching(selector, label, []string{""})) > 0 {
-		parts = append(parts, "the alerts without a namespace")
-	}
-	if len(parts) == 0 {
+	return describeShare(names, current, "namespaces") + " plus " + without
+}
+
+// describeShare describes some of the current values of a label. plural names those values.
+func describeShare(names, current []string, plural string) string {
+	if len(names) == 0 {
 		return fmt.Sprintf("NONE of the %d current %s", len(current), plural)
 	}
-	return strings.Join(parts, " plus ")
+	return fmt.Sprintf("%d of %d %s (%s)", len(names), len(current), plural, listSome(names, maxShown, ", "))
+}
+
+// checkToday describes what a receiver selects in vain with the current namespaces and rules. That may change without
+// a change of the receiver, so these are warnings. It returns an error instead if no rule can reach the receiver.
+func (r *receiver) checkToday(current Names) (warnings []string, _ error) {
+	if len(current.Rules) == 0 {
+		return []string{"the aggregator has not loaded any alerting rule"}, nil
+	}
+	selectors := r.matches
+	if !r.isLimited {
+		selectors = []model.Matchers{nil}
+	}
+	isReached := false
+	for i, selector := range selectors {
+		reached, _ := reach(selector, r.minLevel, current.Rules)
+		isReached = isReached || len(reached) > 0
+		if r.mistakeIn(selector, current) != "" { // [selectorWarnings] has it.
+			continue
+		}
+		for _, gap := range slices.Concat(r.missingRules(selector, current), missingNamespaces(selector, current)) {
+			if r.isLimited {
+				gap = fmt.Sprintf("match %d: %s", i+1, gap)
+			}
+			warnings = append(warnings, gap)
+		}
+	}
+	if !isReached && len(warnings) > 0 {
+		return nil, errors.New("it gets no alert of any current rule: " + strings.Join(warnings, "; "))
+	}
+	return warnings, nil
+}
+
+// missingRules describes the rules that a selector names in vain, or why it matches no rule.
+func (r *receiver) missingRules(selector model.Matchers, current Names) (gaps []string) {
+	const advice = "; check the spelling, unless the rule is disabled, replaced by its twin or yet to be written"
+	reached, obstacles := reach(selector, r.minLevel, current.Rules)
+	named := namedValues(selector, labels.AlertName)
+	for _, name := range named {
+		if slices.Contains(reached, name) {
+			continue
+		}
+		rules := slices.DeleteFunc(slices.Clone(current.Rules), func(rule Rule) bool { return rule.Name != name })
+		if len(rules) == 0 {
+			gaps = append(gaps, fmt.Sprintf("no rule is named %q%s", name, advice))
+		} else {
+			gaps = append(gaps, rules[0].obstacle(selector, r.minLevel))
+		}
+	}
+	switch {
+	case len(named) > 0 || len(reached) > 0:
+		return gaps
+	case len(obstacles) > 0:
+		return []string{listSome(obstacles, maxObstacles, "; ")}
+	}
+	return []string{"no rule has such a name" + advice}
+}
+
+// missingNamespaces describes the namespaces that a selector names in vain, or that it matches none.
+func missingNamespaces(selector model.Matchers, names Names) (gaps []string) {
+	const advice = "; check the spelling, unless it is yet to be created"
+	if names.LacksNamespaces {
+		return nil
+	}
+	current := names.Namespaces
+	named := namedValues(selector, model.NamespaceLabel)
+	for _, name := range named {
+		if name != "" && !slices.Contains(current, name) {
+			gaps = append(gaps, fmt.Sprintf("the namespace %q does not exist%s", name, advice))
+		}
+	}
+	matchesNone := len(matching(selector, model.NamespaceLabel, current)) == 0 && !accepts(selector, model.NamespaceLabel, "")
+	if len(named) == 0 && matchesNone {
+		return []string{"no namespace has such a name" + advice}
+	}
+	return gaps
 }

@@ -49,6 +49,7 @@ type direct struct {
 	// warnings describes the selectors that cannot match, given names.
 	warnings []string
 	names    func() Names
+	pods     Pods
 	// firstView is the time of the first view, and unmerged the newest view that the ledger lacks.
 	firstView time.Time
 	unmerged  *view
@@ -139,7 +140,7 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Dur
 		if v := d.unmerged; v != nil {
 			// An aggregator that started during an outage has yet to restore its alerts.
 			settled := min(v.at.Sub(d.firstView), v.at.Sub(d.shared.rejoined)) >= vanishAfter
-			m := merge{ledger: l, cfg: &d.cfg, receivers: d.receivers, silences: d.silences, now: v.at, settled: settled}
+			m := merge{ledger: l, cfg: &d.cfg, receivers: d.receivers, silences: d.silences, pods: d.pods, now: v.at, settled: settled}
 			m.apply(v.alerts)
 			d.untracked = m.untracked
 		}

@@ -130,6 +130,7 @@ type merge struct {
 	cfg       *alert.Config
 	receivers []*receiver
 	silences  *silence.Index
+	pods      Pods
 	now       time.Time
 	// settled is false while the aggregator is too new to conclude that an alert has vanished.
 	settled bool

@@ -38,15 +38,21 @@ func (s *subject) incidentOf(workload string) subject {
 
 // workloadOf returns the workload of an alert, as in Deployment/cart, or "". Another object of a namespace, such as
 // a claim, counts as a workload. A pod does not, because pods come and go.
-func workloadOf(a *alert.Alert) string {
+func (m *merge) workloadOf(a *alert.Alert) string {
 	if workload := podsWorkload(a); workload != "" {
 		return workload
 	}
 	object := silence.Subject(labels.NewBuilder(a.Labels).Del("pod").Labels())
 	if object.Namespace == "" || object.Name == "" {
-		return ""
+		return m.pods.workloadOf(a)
 	}
 	return string(object.Kind) + "/" + object.Name
+}
+
+// isShared reports whether some alerts of workloads reach an audience in the incident of their common group.
+func (m *merge) isShared(au audience, g *group, alerts []*alert.Alert) bool {
+	hasWorkload := func(a *alert.Alert) bool { return m.workloadOf(a) != "" }
+	return au.isPagerDuty && !g.isIncident() && slices.ContainsFunc(alerts, hasWorkload)
 }
 
 // assignIncidents adds the incidents of workloads to members, which has the alerts of each group by its key.
@@ -72,7 +78,7 @@ func (m *merge) assignIncidents(members map[string][]*alert.Alert) {
 		for _, a := range members[key] {
 			id := fingerprint(a.Labels)
 			if m.incidents[id] == "" && m.needsIncident(common, id, a) {
-				s := common.incidentOf(workloadOf(a))
+				s := common.incidentOf(m.workloadOf(a))
 				if !isOpen[s.Key] && recent[key] < maxBurst {
 					m.group(s).Opened = m.now.Unix()
 					isOpen[s.Key] = true
@@ -103,5 +109,5 @@ func (m *merge) needsIncident(common *group, id string, a *alert.Alert) bool {
 		has := isKnown && slices.Contains(common.Told, r.id)
 		return gets && !has
 	}
-	return slices.ContainsFunc(m.receivers, isDue) && workloadOf(a) != "" && !m.checkSilence(id, a)
+	return slices.ContainsFunc(m.receivers, isDue) && m.workloadOf(a) != "" && !m.checkSilence(id, a)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const pagerURL = "pagerduty+http://pd.localhost/integration/" + routingKey + "/enqueue"
@@ -22,12 +23,40 @@ func podOf(workload, pod string) alert.Alert {
 	return a
 }
 
+// ownedPods has the Deployment of each existing pod, or "".
+type ownedPods map[string]string
+
+func (p ownedPods) Latest(_ state.Kind, _, name string) *state.Object {
+	owner, exists := p[name]
+	switch {
+	case !exists:
+		return nil
+	case owner == "":
+		return &state.Object{}
+	}
+	return &state.Object{Owners: []state.Owner{{Kind: state.KindReplicaSet, Name: owner + "-abc"}, {Kind: state.KindDeployment, Name: owner}}}
+}
+
+func (p ownedPods) Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool) {
+	o := p.Latest(kind, namespace, name)
+	return state.Ref{}, o, o != nil
+}
+
+// setPods must be called while the replicas are idle.
+func (c *cluster) setPods(pods Pods) {
+	for _, r := range c.replicas {
+		r.pods = pods
+	}
+}
+
 // A pager has the incidents that the events of a cluster have opened.
 type pager struct {
 	*cluster
 	// open has the workload of each open incident by its key, or "shared".
 	open  map[string]string
 	pages int
+	// sharedSummary is the summary with which the last shared incident was opened.
+	sharedSummary string
 }
 
 func (p *pager) expect(pages int, open ...string) {
@@ -42,6 +71,9 @@ func (p *pager) expect(pages int, open ...string) {
 			p.open[e.DedupKey] = "shared"
 			if _, name, found := strings.Cut(e.Payload.Summary, "workload=Deployment/"); found {
 				p.open[e.DedupKey] = strings.TrimSuffix(name, ")")
+			}
+			if p.open[e.DedupKey] == "shared" {
+				p.sharedSummary = e.Payload.Summary
 			}
 		}
 	}
@@ -108,6 +140,27 @@ func TestIncidents(t *testing.T) {
 			p.evaluate(2, a)
 			p.expect(1, "shared")
 		},
+		"any rule's alerts about pods follow their owners": func(p *pager) {
+			p.setPods(Pods{Objects: ownedPods{"cart-1": "cart", "cart-2": "cart", "pay-1": "pay", "bare": ""}})
+			alerts := []alert.Alert{firing("shop", "cart-1"), firing("shop", "cart-2"), firing("shop", "pay-1"), firing("shop", "bare")}
+			p.evaluate(2, alerts...)
+			p.expect(3, "cart", "pay", "shared")
+			if p.sharedSummary != oneFiring {
+				p.t.Errorf("the incident of a bare pod has the summary %q", p.sharedSummary)
+			}
+			p.setPods(Pods{Objects: ownedPods{}})
+			p.evaluate(2, resolved(alerts[0]), resolved(alerts[1]), alerts[2], resolved(alerts[3]))
+			p.expect(3, "pay")
+		},
+		"an open incident about a pod closes when its owner becomes known": func(p *pager) {
+			a := firing("shop", "cart-1")
+			p.evaluate(2, a)
+			p.setPods(Pods{Objects: ownedPods{"cart-1": "cart"}})
+			p.evaluate(2, a)
+			p.expect(1, "shared")
+			p.evaluate(2, resolved(a))
+			p.expect(1)
+		},
 		"a burst shares one, and a later workload has its own": func(p *pager) {
 			var alerts []alert.Alert
 			want := []string{"shared"}
@@ -120,6 +173,9 @@ func TestIncidents(t *testing.T) {
 			}
 			p.evaluate(int(burstWindow.Minutes())+1, alerts...)
 			p.expect(maxBurst+1, want...)
+			if !strings.Contains(p.sharedSummary, "shared incident") {
+				p.t.Errorf("the shared incident has the summary %q", p.sharedSummary)
+			}
 			alerts = append(alerts, podOf("x", "1"))
 			p.evaluate(1, alerts...)
 			p.expect(maxBurst+2, append(want, "x")...)
@@ -141,6 +197,18 @@ func TestOtherReceiversGetOneMessageForSeveralWorkloads(t *testing.T) {
 		c.evaluate(2, podOf("cart", "1"), podOf("pay", "1"))
 		if got, want := c.titlesByHost(), "hook: [FIRING:2] Crash in shop; pd: ; pd: "; got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestSummaryOfAnIncidentHasTheCause(t *testing.T) {
+	inCluster(t, pagerURL, func(c *cluster) {
+		a := podOf("cart", "1")
+		a.Annotations = labels.NewBuilder(a.Annotations).Set("description", "The image\nis missing. "+strings.Repeat("x", 2000)).Labels()
+		c.evaluate(2, a)
+		got := decode[pagerDutyEvent](t, c.take()[0]).Payload.Summary
+		if !strings.HasPrefix(got, oneFiring+" (workload=Deployment/cart): The image is missing.") || len(got) > maxSummary {
+			t.Errorf("got %q", got)
 		}
 	})
 }

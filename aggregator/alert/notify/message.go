@@ -44,6 +44,8 @@ type message struct {
 	// Firing counts the alerts that fire after the change. Ended counts those that it ends.
 	Firing int `json:"firing,omitempty"`
 	Ended  int `json:"ended,omitempty"`
+	// Shared is set in a message for PagerDuty about workloads that have no incident of their own.
+	Shared bool `json:"shared,omitempty"`
 	// Alerts lists some of the alerts, the changed ones first.
 	Alerts []listedAlert `json:"alerts,omitempty"`
 	// Reached has the positions of the recipients that already have the e-mail, by the receiver's ID.

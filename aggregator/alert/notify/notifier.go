@@ -93,6 +93,13 @@ func (n *Notifier) SetNames(names func() Names) {
 	}
 }
 
+// SetPods sets the source of facts about pods. It must be called before [Notifier.Run].
+func (n *Notifier) SetPods(pods Pods) {
+	if n.direct != nil {
+		n.direct.pods = pods
+	}
+}
+
 // Notify implements [alert.Notifier].
 func (n *Notifier) Notify(alerts []alert.Alert) {
 	v := &view{alerts: alerts, at: time.Now()}

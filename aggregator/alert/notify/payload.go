@@ -128,7 +128,33 @@ func newPagerDutyEvent(m *message, routingKey string) pagerDutyEvent {
 	if m.Firing == 0 {
 		e.Action = "resolve"
 	}
-	e.Payload.Summary, e.Payload.Source, e.Payload.Details.Alerts = m.title(), "Rollcall", m.text()
+	e.Payload.Summary, e.Payload.Source, e.Payload.Details.Alerts = pagerDutySummary(m), "Rollcall", m.text()
+	if m.Shared {
+		e.Payload.Details.Alerts = sharedNote + "\n" + m.text()
+	}
 	e.Payload.Severity = alert.LevelOf(m.Severity).String()
 	return e
+}
+
+const (
+	// maxSummary is PagerDuty's limit of a summary, in bytes.
+	maxSummary = 1024
+	sharedNote = "This incident is shared: further workloads may join it without a new page. For all of them, run kubectl rollcall alerts."
+)
+
+// pagerDutySummary returns the title with the cause, because a call or a text message has only the summary.
+func pagerDutySummary(m *message) string {
+	if m.Shared {
+		return m.title() + ": shared incident for several workloads"
+	}
+	// One description does not stand for several objects.
+	if m.Firing > 1 && !m.isIncident() {
+		return m.title()
+	}
+	for _, a := range m.Alerts {
+		if description := a.Annotations["description"]; description != "" && a.EndsAt.IsZero() {
+			return oneLine(m.title()+": "+description, maxSummary)
+		}
+	}
+	return m.title()
 }

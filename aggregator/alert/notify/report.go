@@ -116,6 +116,7 @@ func (m *merge) reportFiringTo(au audience, g *group, started, others []*alert.A
 		}
 	}
 	msg := au.partOf(g).newMessage(au.minLevel)
+	msg.Shared = len(needAll)+len(needNews) > 0 && m.isShared(au, g, all)
 	m.report(msg, needAll, nil, all, len(all))
 	m.report(msg, needNews, nil, all, len(news))
 }
@@ -165,6 +166,7 @@ func (m *merge) reportEndsTo(au audience, g *group, e ending) {
 	if msg.Ended == 0 || len(to) == 0 {
 		return
 	}
+	msg.Shared = m.isShared(au, g, firing)
 	// A webhook may lack the siblings of an ended alert, and would take the workload for healthy.
 	successors, others, allContinue := successorsOf(ended, firing)
 	if allContinue && len(gone) == 0 {

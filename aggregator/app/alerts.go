@@ -86,7 +86,7 @@ func (w *wiring) wireAlerts() error {
 		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,
 	}, w.log, w.registry)
 	notifier.SetNames(func() notify.Names { return currentNames(manager, w.recorder, cfg.Alerts.Labels) })
-	notifier.SetPods(notify.Pods{Objects: w.recorder})
+	notifier.SetPods(notify.Pods{Objects: w.recorder, Active: func() []alert.Alert { return manager.Alerts(nil) }})
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	heartbeats := func(ctx context.Context) { notifier.RunHeartbeats(ctx, manager.Working) }
 	findUnusable := func(ctx context.Context) { finder.Run(ctx, unusableSources(rules, manager, w.kube, w.plane)) }

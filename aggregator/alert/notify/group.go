@@ -310,6 +310,8 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 	var resolved, firing []*alert.Alert
 	vanished := map[string]record{}
 	wasSilenced := g.allSilenced(alert.LevelNone)
+	siblings := firingSiblings(alerts)
+	waiting := map[string]bool{}
 	for _, a := range alerts {
 		id := fingerprint(a.Labels)
 		r, known := g.Firing[id]
@@ -318,6 +320,8 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 		case a.State == alert.Firing && r.Silenced:
 		case a.State == alert.Firing:
 			firing = append(firing, a)
+		case m.awaitsSuccessor(a, siblings):
+			waiting[id] = true
 		case r.endsWith(a):
 			delete(g.Firing, id)
 			g.Ended[id] = a.ResolvedAt.Unix()
@@ -325,7 +329,7 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 		}
 	}
 	for id, r := range g.Firing {
-		if m.settled && m.since(r.Confirmed) > vanishAfter {
+		if m.settled && !waiting[id] && m.since(r.Confirmed) > vanishAfter {
 			delete(g.Firing, id)
 			g.Ended[id] = m.now.Unix()
 			vanished[id] = r

@@ -2,8 +2,18 @@ package notify
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// successorGrace is how long the next pod of a CronJob may take to show a fault. It includes one more evaluation.
+	successorGrace = 2 * time.Minute
+	// maxSuccessorWait bounds the wait for that pod's alert to fire. Views have a resolved alert for only 15 minutes.
+	maxSuccessorWait = 10 * time.Minute
 )
 
 // podsWorkload returns the workload of a built-in alert about a pod, or "". In a user's rule, the annotation may mean anything.
@@ -62,4 +72,27 @@ func successorsOf(ended, firing []*alert.Alert) (successors, others []*alert.Ale
 		return true
 	})
 	return successors, others, len(lacking) == 0
+}
+
+// awaitsSuccessor reports whether the end of a resolved alert must wait. A CronJob with the concurrency policy Replace
+// deletes a failing pod, and the alert of the next pod fires only minutes later. firing has the keys of the firing alerts.
+func (m *merge) awaitsSuccessor(a *alert.Alert, firing map[siblingKey]bool) bool {
+	key, _ := siblingKeyOf(a)
+	age := m.now.Sub(a.ResolvedAt)
+	isOfCronJob := strings.HasPrefix(key.workload, string(state.KindCronJob)+"/")
+	if !isOfCronJob || firing[key] || age >= maxSuccessorWait {
+		return false
+	}
+	return m.pods.isDeleted(a) && (age < successorGrace || m.pods.hasActiveSibling(a))
+}
+
+// firingSiblings returns the keys of the firing alerts.
+func firingSiblings(alerts []*alert.Alert) map[siblingKey]bool {
+	firing := map[siblingKey]bool{}
+	for _, a := range alerts {
+		if key, ok := siblingKeyOf(a); ok && a.State == alert.Firing && !a.Unconfirmed {
+			firing[key] = true
+		}
+	}
+	return firing
 }

@@ -3,6 +3,10 @@ package notify
 import (
 	"testing"
 	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 )
 
 func TestFurtherPodsWaitForTheReminder(t *testing.T) {
@@ -44,4 +48,63 @@ func TestEndOfAPodLeavesItsWorkloadFiring(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})
+}
+
+func TestReplacedPodOfACronJob(t *testing.T) {
+	run := func(pod string) alert.Alert {
+		a := podOf("backup", pod)
+		a.Annotations = labels.FromStrings(alert.WorkloadAnnotation, "CronJob/backup")
+		return a
+	}
+	withPending := func(alerts ...alert.Alert) Pods {
+		return Pods{Objects: ownedPods{}, Active: func() []alert.Alert { return alerts }}
+	}
+	for name, test := range map[string]func(c *cluster, ended alert.Alert){
+		"the next pod fails too": func(c *cluster, ended alert.Alert) {
+			c.setPods(withPending())
+			c.evaluate(1, ended)
+			c.setPods(withPending(run("2")))
+			c.evaluate(7, ended)
+			next := run("2")
+			c.evaluate(3, ended, next)
+			c.expectEvents("trigger", 0)
+			c.evaluate(3, resolved(next))
+		},
+		"the next pod works": func(c *cluster, ended alert.Alert) {
+			c.setPods(withPending(podOf("cart", "1")))
+			c.evaluate(3, ended)
+		},
+		"the alert of the next pod stays pending": func(c *cluster, ended alert.Alert) {
+			c.setPods(withPending(run("2")))
+			c.evaluate(11, ended)
+		},
+		"the pod itself recovers": func(c *cluster, ended alert.Alert) {
+			c.setPods(Pods{Objects: ownedPods{"backup-1": ""}})
+			c.evaluate(1, ended)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, pagerURL+"\nslack+http://slack.localhost/", func(c *cluster) {
+				first := run("1")
+				c.evaluate(6, first)
+				c.expectEvents("trigger", 2)
+				test(c, resolved(first))
+				c.expectEvents("resolve", 2)
+			})
+		})
+	}
+}
+
+// expectEvents checks the number of new messages, and the action of those for PagerDuty.
+func (c *cluster) expectEvents(action string, want int) {
+	c.t.Helper()
+	sent := c.take()
+	if len(sent) != want {
+		c.t.Fatalf("got %d messages, want %d", len(sent), want)
+	}
+	for _, r := range sent {
+		if got := decode[pagerDutyEvent](c.t, r).Action; got != "" && got != action {
+			c.t.Errorf("PagerDuty got %s, want %s", got, action)
+		}
+	}
 }

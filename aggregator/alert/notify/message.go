@@ -106,7 +106,12 @@ type listedAlert struct {
 	Fingerprint  string            `json:"fingerprint"`
 	// Since is when the trouble began. Alertmanager has no such field.
 	Since time.Time `json:"since,omitzero"`
+	// KeepFiringSince is set while only keep_firing_for keeps the alert firing. Alertmanager has no such field either.
+	KeepFiringSince time.Time `json:"keepFiringSince,omitzero"`
 }
+
+// isCurrent reports whether the alert's condition still holds.
+func (a *listedAlert) isCurrent() bool { return a.EndsAt.IsZero() && a.KeepFiringSince.IsZero() }
 
 func status(firing bool) string {
 	if firing {
@@ -124,7 +129,7 @@ func list(alerts []*alert.Alert, externalURL string) []listedAlert {
 		listed[i] = listedAlert{
 			Status: status(a.State == alert.Firing),
 			Labels: listedLabels(a), Annotations: bounded(a.Annotations, "summary", "description", "action"),
-			StartsAt: a.FiredAt.UTC(), EndsAt: a.ResolvedAt.UTC(), Since: a.Since().UTC(),
+			StartsAt: a.FiredAt.UTC(), EndsAt: a.ResolvedAt.UTC(), Since: a.Since().UTC(), KeepFiringSince: a.KeepFiringSince.UTC(),
 			GeneratorURL: pageLink(a, externalURL), Fingerprint: fingerprint(a.Labels),
 		}
 	}
@@ -246,6 +251,9 @@ func (m *message) lines() []string {
 	}
 	for _, a := range described {
 		when := "Since " + cmp.Or(a.Since, a.StartsAt).Format(timeFormat)
+		if !a.KeepFiringSince.IsZero() {
+			when = "Not seen since " + a.KeepFiringSince.Format(timeFormat)
+		}
 		if !a.EndsAt.IsZero() {
 			when = "Resolved at " + a.EndsAt.Format(timeFormat)
 		}

@@ -152,7 +152,7 @@ func pagerDutySummary(m *message) string {
 		return m.title()
 	}
 	for _, a := range m.Alerts {
-		if description := a.Annotations["description"]; description != "" && a.EndsAt.IsZero() {
+		if description := a.Annotations["description"]; description != "" && a.isCurrent() {
 			return oneLine(m.title()+": "+description, maxSummary)
 		}
 	}

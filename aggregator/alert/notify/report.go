@@ -82,8 +82,9 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 	}
 	for _, level := range m.minLevels() {
 		news := len(atLeast(level, started))
-		isFiring := news+len(atLeast(level, others)) > 0
-		remind := isFiring && m.since(g.ReportedByLevel[level]) >= remindAfter
+		// A reminder waits while only keep_firing_for keeps the alerts firing. They will end or return.
+		isCurrent := news > 0 || slices.ContainsFunc(atLeast(level, others), func(a *alert.Alert) bool { return a.KeepFiringSince.IsZero() })
+		remind := isCurrent && m.since(g.ReportedByLevel[level]) >= remindAfter
 		if remind || news > 0 {
 			g.noteReport(level, m.now)
 		}
@@ -97,7 +98,7 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 
 func (m *merge) reportFiringTo(au audience, g *group, started, others []*alert.Alert, remind bool) {
 	news := au.filter(started)
-	all := slices.Concat(news, au.filter(others))
+	all := slices.Concat(news, currentFirst(au.filter(others)))
 	var needAll, needNews []string
 	for _, r := range m.receivers {
 		told := slices.Contains(g.Told, r.id)
@@ -119,6 +120,12 @@ func (m *merge) reportFiringTo(au audience, g *group, started, others []*alert.A
 	msg.Shared = len(needAll)+len(needNews) > 0 && m.isShared(au, g, all)
 	m.report(msg, needAll, nil, all, len(all))
 	m.report(msg, needNews, nil, all, len(news))
+}
+
+// currentFirst moves the alerts that only keep_firing_for keeps firing to the end, because a text describes the first alert.
+func currentFirst(alerts []*alert.Alert) []*alert.Alert {
+	slices.SortStableFunc(alerts, func(a, b *alert.Alert) int { return a.KeepFiringSince.Compare(b.KeepFiringSince) })
+	return alerts
 }
 
 // An ending is what one merge has ended in a group.

@@ -160,3 +160,21 @@ func TestLowerSeveritiesPostponeNoReminder(t *testing.T) {
 		c.expect(oneFiring)
 	})
 }
+
+func TestReminderStatesNoPastFaultAsCurrent(t *testing.T) {
+	inCluster(t, hookURL, func(c *cluster) {
+		a, b := firing("shop", "a"), firing("shop", "b")
+		c.evaluate(int(remindAfter.Minutes())-2, a, b)
+		c.take()
+		keptA, keptB := a, b
+		keptA.KeepFiringSince = time.Now()
+		keptB.KeepFiringSince = time.Now()
+		c.evaluate(8, keptA, keptB)
+		c.expect()
+		c.evaluate(1, keptA, b)
+		lines := strings.Split(decode[webhookPayload](t, c.take()[0]).Message, "\n")
+		if !strings.HasPrefix(lines[0], "Since") || !strings.HasPrefix(lines[1], "Not seen since") || !strings.Contains(lines[1], "pod=a") {
+			t.Errorf("got %q", lines)
+		}
+	})
+}

@@ -174,11 +174,16 @@ func (a *alertmanager) post(ctx context.Context, v *view) error {
 	mirrorErrs := make([]error, len(clients))
 	omitted := make([]map[string]int, len(clients))
 	confirmed := v.confirmed()
+	var stagger time.Duration
+	if a.mirror != nil {
+		stagger = a.mirror.stagger()
+	}
 	var wg sync.WaitGroup
 	for i, client := range clients {
 		wg.Go(func() {
 			if a.mirror != nil {
-				omitted[i], mirrorErrs[i] = a.mirror.update(ctx, &silencesAPI{client, header, a.url}, v.alerts)
+				wait := stagger + time.Duration(min(i, maxTurns))*gossipWait
+				omitted[i], mirrorErrs[i] = a.mirror.update(ctx, &silencesAPI{client, header, a.url}, v.alerts, wait)
 			}
 			errs[i] = a.postAll(ctx, client, header, confirmed)
 			if errs[i] != nil { // This instance has no alerts to silence.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -20,6 +23,9 @@ const (
 	mirrorFor, renewAfter = 15 * time.Minute, 5 * time.Minute
 	// mirrorStep limits each step of a mirror's update, because the alerts are posted afterwards.
 	mirrorStep = 3 * time.Second
+	// Before it creates a silence, an aggregator waits for a random part of maxStagger, and for gossipWait for each of
+	// up to maxTurns earlier instances. Instances pass on a few silences every 200 ms.
+	maxStagger, gossipWait, maxTurns = 3 * time.Second, 2 * time.Second, 2
 	// maxMirrored limits the firing alerts that get a silence, and maxSilenceBytes the size of each. That is about 60 labels.
 	maxMirrored, maxSilenceBytes = 1000, 5 << 10
 	// Alertmanager keeps expired silences for five days. These limit their size, so that a rule whose labels keep changing
@@ -36,6 +42,8 @@ type mirror struct {
 	index *silence.Index
 	// author is the field createdBy. It has the external labels, because clusters may share an Alertmanager.
 	author string
+	// stagger returns this aggregator's wait in one post.
+	stagger func() time.Duration
 }
 
 func newMirror(index *silence.Index, external map[string]string) *mirror {
@@ -43,12 +51,15 @@ func newMirror(index *silence.Index, external map[string]string) *mirror {
 	if len(external) > 0 {
 		author += " " + labels.FromMap(external).String()
 	}
-	return &mirror{index: index, author: author}
+	return &mirror{index: index, author: author, stagger: func() time.Duration { return rand.N(maxStagger) }}
 }
 
 // update makes the silences of one instance agree with some alerts. It adds before it removes, so no alert is unsilenced
 // in between. It returns the number of silenced alerts in each namespace that a limit has left without a silence.
-func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Alert) (omitted map[string]int, _ error) {
+//
+// Alertmanager gives each new silence its own ID, so simultaneous writers leave duplicates. If a silence is missing, update
+// therefore waits and reads the silences again. Another aggregator or the gossip of another instance may have added it.
+func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Alert, wait time.Duration) (omitted map[string]int, _ error) {
 	var cancels []context.CancelFunc
 	defer func() {
 		for _, cancel := range cancels {
@@ -73,6 +84,10 @@ func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Al
 	}
 	// Without that list, a new silence might cover the alerts of another sender.
 	writes := p.writes(step(), err == nil)
+	isNew := func(s storedSilence) bool { return s.ID == "" }
+	if wait > 0 && slices.ContainsFunc(writes, isNew) && sleep.For(ctx, wait) {
+		return m.update(ctx, api, alerts, 0)
+	}
 	obsolete := p.obsolete(step())
 	writeErr := applyAll(step(), writes, api.put)
 	expireErr := applyAll(step(), obsolete, api.expire)

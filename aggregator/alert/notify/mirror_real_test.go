@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -113,13 +114,18 @@ func (m *realMirror) expect(want ...string) {
 
 func (m *realMirror) inForce() []storedSilence {
 	m.t.Helper()
+	return slices.DeleteFunc(m.silences(), func(s storedSilence) bool { return s.isExpired() })
+}
+
+func (m *realMirror) silences() []storedSilence {
+	m.t.Helper()
 	u, _ := url.Parse(m.url + alertsPath)
 	api := &silencesAPI{client: newClient(new(net.Dialer).DialContext, sendTimeout), alertsURL: u}
 	all, err := api.silences(m.t.Context(), "Rollcall")
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	return slices.DeleteFunc(all, func(s storedSilence) bool { return s.isExpired() })
+	return all
 }
 
 // Each message has an alert that is not silenced, so no wait has to prove that another was held back.
@@ -171,4 +177,47 @@ func TestSilencesInAlertmanager_Slow(t *testing.T) {
 	endSilence(index, "shop")
 	m.post(index, true, silenced, loud)
 	m.expect(`/people cart "1",cart "1" of Loki,loud`)
+}
+
+func TestTwoAggregatorsAndReplicasCreateEachSilenceOnce_Slow(t *testing.T) {
+	testenv.Slow(t, "runs Alertmanager")
+	program, err := exec.LookPath(cmp.Or(os.Getenv("ROLLCALL_ALERTMANAGER"), "prometheus-alertmanager"))
+	if err != nil {
+		testenv.Missing(t, err)
+	}
+	const config = "route: {receiver: nowhere}\nreceivers: [{name: nowhere}]"
+	first := freeAddress(t)
+	var replicas []*realMirror
+	for _, flags := range [][]string{{"--cluster.listen-address=" + first}, {"--cluster.listen-address=" + freeAddress(t), "--cluster.peer=" + first}} {
+		m := &realMirror{t: t, url: runAlertmanager(t, program, config, flags...)}
+		m.post(nil, false)
+		replicas = append(replicas, m)
+	}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		i := slices.Index([]string{"first:80", "second:80"}, address)
+		return new(net.Dialer).DialContext(ctx, network, strings.TrimPrefix(replicas[i].url, "http://"))
+	}
+	index := silence.NewIndex(noObjects{})
+	silenceNamespace(index, "shop", time.Time{})
+	var alerts []alert.Alert
+	for i := range 7 {
+		alerts = append(alerts, firing("shop", fmt.Sprint(i)))
+	}
+	var wg sync.WaitGroup
+	for _, stagger := range []time.Duration{time.Millisecond, maxStagger} {
+		a := newNotifier(t, alert.Config{Alertmanagers: []string{"http://localhost"}, AlertmanagerSilences: true, Dial: dial}, index).alertmanagers[0]
+		a.lookup = func(context.Context, string) ([]string, error) { return []string{"first", "second"}, nil }
+		a.mirror.stagger = func() time.Duration { return stagger }
+		wg.Go(func() {
+			if err := cmp.Or(a.post(t.Context(), &view{alerts, time.Now()}), a.mirrorLog.Err()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wg.Wait()
+	for _, m := range replicas {
+		if all := m.silences(); len(all) != len(alerts) {
+			t.Errorf("a replica has %d silences for %d alerts", len(all), len(alerts))
+		}
+	}
 }

@@ -2,7 +2,9 @@ package notify
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/url"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -265,5 +267,31 @@ func TestOnlyItsOwnSilenceStopsWatchdog(t *testing.T) {
 		m.index.Set(home, []silence.Silence{{ID: "s", Object: home, Scope: silence.OfCluster, Alert: "Watchdog"}})
 		m.update(1, 1, watchdog, other)
 		m.wantMuted(true, watchdog)
+	})
+}
+
+func TestMirrorWaitsOnlyToCreateASilence(t *testing.T) {
+	withMirror(t, func(m *mirrored) {
+		server := &mock{body: "[]"}
+		u, _ := url.Parse("http://127.0.0.1:9093" + alertsPath)
+		api := &silencesAPI{client: newClient(server.dial, sendTimeout), alertsURL: u}
+		expect := func(wantWait time.Duration, wantPosts int) {
+			m.t.Helper()
+			began := time.Now()
+			_, err := newMirror(m.index, nil).update(m.t.Context(), api, []alert.Alert{firing("shop", "cart")}, gossipWait)
+			posts := slices.DeleteFunc(server.take(), func(r request) bool { return r.Method != "POST" })
+			if err != nil || time.Since(began) != wantWait || len(posts) != wantPosts {
+				m.t.Errorf("got %d posts after %v, and the error %v", len(posts), time.Since(began), err)
+			}
+		}
+		expect(0, 0)
+		silenceNamespace(m.index, "shop", time.Time{})
+		expect(gossipWait, 1) // The instance has no peer.
+
+		m.update(1, 0, firing("shop", "cart"))
+		gossip, _ := json.Marshal(m.stored)
+		time.AfterFunc(gossipWait/2, func() { server.set(func() { server.body = string(gossip) }) })
+		expect(gossipWait, 0)
+		expect(0, 0)
 	})
 }

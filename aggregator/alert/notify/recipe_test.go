@@ -117,21 +117,27 @@ func minorVersion(t *testing.T, program string) int {
 	return minor
 }
 
-// runAlertmanager runs an Alertmanager until the test ends, and returns its URL.
-func runAlertmanager(t *testing.T, program, config string) string {
+func freeAddress(t *testing.T) string {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := free.Addr().String()
-	_ = free.Close()
+	defer free.Close()
+	return free.Addr().String()
+}
+
+// runAlertmanager runs an Alertmanager until the test ends, and returns its URL. Without flags, it joins no cluster.
+func runAlertmanager(t *testing.T, program, config string, flags ...string) string {
+	address := freeAddress(t)
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "alertmanager.yml"), config)
 	cmd := exec.CommandContext(t.Context(), program, "--config.file="+filepath.Join(dir, "alertmanager.yml"), "--storage.path="+dir,
 		"--cluster.listen-address=", "--web.listen-address="+address)
+	if len(flags) > 0 {
+		cmd.Args = append(slices.DeleteFunc(cmd.Args, func(arg string) bool { return arg == "--cluster.listen-address=" }), flags...)
+	}
 	cmd.Stderr = t.Output()
-	err = cmd.Start()
-	if err != nil {
+	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })

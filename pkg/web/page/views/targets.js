@@ -14,9 +14,6 @@ const someMonitors = 50, someTargets = 20;
 // inView is the number of a monitor's failing targets that are visible without a click.
 const inView = 3;
 
-// truncation matches the warning of a response that omits targets.
-const truncation = /only \d+ of \d+ targets are listed/;
-
 /**
  * @typedef {object} Target An element of activeTargets in /api/v1/targets.
  * @property {string} scrapePool
@@ -201,7 +198,7 @@ export class TargetsView {
     this.isComplete = !warnings.length;
     this.showStatus(warnings.length > 0);
     this.draw();
-    this.usage.show(data.namespaces ?? [], warnings.some(text => truncation.test(text)));
+    this.usage.show(data.namespaces ?? [], this.monitors.some(({ unlisted }) => unlisted > 0));
     await this.growth.update(data.activeTargets);
   }
 

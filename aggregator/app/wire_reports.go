@@ -90,5 +90,7 @@ func (w *wiring) requestInputs(source *fleet.Scoped) requests.Inputs {
 
 // alerts returns the rules and alerts for the fleet of a port.
 func (w *wiring) alerts(source *fleet.Scoped) *alerts.Source {
-	return w.alerting.source(w.cfg.Alerts, source.Policy(), w.evaluator.WithFleet(source), &w.replays, w.inventory.Oldest)
+	s := w.alerting.source(w.cfg.Alerts, source.Policy(), w.evaluator.WithFleet(source), &w.replays, w.inventory.Oldest)
+	s.Recoveries = &problem.Recoveries{Fleet: source, Timeout: w.cfg.Timeout, APIServer: w.plane.facts}
+	return s
 }

@@ -105,6 +105,8 @@ func detailOf(a alerts.Alert) string {
 	text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
 	note := a.Annotations.Get(alert.NoteAnnotation)
 	switch {
+	case a.Recovered:
+		return "Recovered, but not resolved yet: " + text
 	case a.Held != "":
 		return text + " The alert keeps its state: " + sentence(a.Held)
 	case !a.KeepFiringSince.IsZero():

@@ -33,6 +33,8 @@ type Alert struct {
 	Level string `json:"level,omitempty"`
 	// Held is the reason why the alert keeps its state without data.
 	Held string `json:"held,omitempty"`
+	// Recovered is set if the alert still fires, although the current states show that its fault is over.
+	Recovered bool `json:"recovered,omitempty"`
 	// Silence holds back the alert's notifications. It has only its end if the caller may not see it.
 	Silence *silence.Silence `json:"silence,omitempty"`
 	// NoReceiver is set if all receivers are limited to other namespaces, alerts or severities.
@@ -92,7 +94,37 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 	for i, a := range list.Alerts {
 		list.Alerts[i].NoReceiver = s.Delivery != nil && s.Delivery.ReachesNoReceiver(a.Labels)
 	}
+	s.markRecovered(ctx, namespace, all, list.Alerts)
 	return list, s.addSilences(ctx, list.Alerts)
+}
+
+// markRecovered sets [Alert.Recovered]. listed describes the first alerts of all, in which the firing alerts come first.
+func (s *Source) markRecovered(ctx context.Context, namespace string, all []alert.Alert, listed []Alert) {
+	if s.Recoveries == nil {
+		return
+	}
+	var firing []problems.Firing
+	for _, a := range all[:len(listed)] {
+		if a.State == alert.Firing {
+			firing = append(firing, newFiring(&a))
+		}
+	}
+	recovered, err := s.Recoveries.Recovered(ctx, namespace, firing)
+	if err != nil {
+		return // The alerts are valid without the mark, and must be listed during any outage.
+	}
+	for i := range recovered {
+		listed[i].Recovered = recovered[i]
+	}
+}
+
+// newFiring converts an alert for the list of problems. It does not set Silenced.
+func newFiring(a *alert.Alert) problems.Firing {
+	return problems.Firing{
+		Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
+		Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
+		Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Held: a.Held != "", Builtin: a.Builtin,
+	}
 }
 
 // The ranks of severities, the worst first.
@@ -142,16 +174,12 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 			continue
 		}
 		counts.Firing++
-		isSilenced := s.Index.Find(a.Labels, a.Annotations) != nil
-		if isSilenced {
+		one := newFiring(&a)
+		one.Silenced = s.Index.Find(a.Labels, a.Annotations) != nil
+		if one.Silenced {
 			counts.Silenced++
 		}
-		firing = append(firing, problems.Firing{
-			Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
-			Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
-			Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Held: a.Held != "", Silenced: isSilenced,
-			Builtin: a.Builtin,
-		})
+		firing = append(firing, one)
 	}
 	for _, g := range s.Manager.Groups(visible) {
 		for _, r := range g.Rules {

@@ -43,6 +43,8 @@ type Source struct {
 	AlertmanagerURLs []string
 	// Delivery is nil if alerts are off.
 	Delivery Delivery
+	// Recoveries may be nil. It must enforce Policy.
+	Recoveries Recoveries
 	// History runs the queries of replays. It must enforce Policy.
 	History alert.History
 	// Replays limits the replays that run at once.
@@ -53,6 +55,11 @@ type Source struct {
 type Delivery interface {
 	AlertmanagerSilences(alert.Visible) (areIgnored, differ bool)
 	ReachesNoReceiver(alert labels.Labels) bool
+}
+
+// Recoveries reports for each firing alert whether its fault is over. *problem.Recoveries implements it.
+type Recoveries interface {
+	Recovered(ctx context.Context, namespace string, alerts []problems.Firing) ([]bool, error)
 }
 
 // restoreWait is how long a request waits for [Source.Restored], which follows readiness by about a second.

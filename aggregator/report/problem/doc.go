@@ -19,4 +19,5 @@
 //	onsets.go       since, for crash loops, full volumes and throttling; package onset runs the queries. The other
 //	                checks set since themselves, and near_memory_limit has none
 //	messages.go     message
+//	recoveries.go   recovered, in /api/v1/alerts
 package problem

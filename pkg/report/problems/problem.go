@@ -13,6 +13,7 @@
 //	throttling.go   throttled
 //	retention.go    retention
 //	alerts.go       alert, and the field alerts of other problems
+//	recovered.go    the field recovered of /api/v1/alerts
 //	incidents.go    the field effects: the problems that one cause explains
 //	explain.go      the sentences that an object's state adds to its alerts
 //	facts.go        the order of the list, and the fields total and counts

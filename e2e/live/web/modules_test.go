@@ -71,3 +71,46 @@ func testSuggestedSums(b *tab, s *story) {
 		}
 	}
 }
+
+// fakePage stands in for the page of a view. Its only response is the global variable response.
+const fakePage = `{state: {path: [], options: {}, time: {}}, link: () => "#", showStatus() {}, get: async () => window.response}`
+
+func testAlertMarks(b *tab, s *story) {
+	visit(b, s.queryURL())
+	b.importModule("views/alerts.js")
+	const kept = `keepFiringSince: "2027-01-01T00:05:00Z"`
+	for _, test := range []struct{ fields, want string }{
+		{``, "critical It is down.Look."},
+		{`recovered: true, ` + kept, "quiet Recovered, but not resolved yet: It is down."},
+		{kept, "quiet Not seen in the last evaluation, but not resolved yet: It is down."},
+		{`held: "no data", ` + kept, "critical It is down.Look.The alert keeps its state: no data"},
+		{`state: "pending"`, "critical It is down.It starts.Look."},
+	} {
+		got := eval[string](b, fmt.Sprintf(`{
+			const row = new AlertsView(%s).alert({
+				labels: {alertname: "Down", severity: "critical"}, state: "firing", activeAt: "2027-01-01T00:00:00Z",
+				annotations: {description: "It is down.", action: "Look.", evaluation_note: "It starts."}, %s
+			});
+			row.querySelector("details").remove();
+			row.className + " " + row.querySelector("div").textContent;
+		}`, fakePage, test.fields))
+		if got != test.want {
+			b.t.Errorf("an alert with {%s} is shown as %q, want %q", test.fields, got, test.want)
+		}
+	}
+}
+
+func testOmittedTargets(b *tab, s *story) {
+	visit(b, s.queryURL())
+	b.importModule("views/targets.js")
+	for omitted, want := range []string{"whole", "partial"} {
+		eval[int](b, fmt.Sprintf(`{
+			window.usage = "";
+			window.response = {data: {activeTargets: [], monitors: [{scrapePool: "a/0", kind: "PodMonitor", name: "a", targets: %d}]}};
+			const view = new TargetsView(%s);
+			view.usage.show = (_, isPartial) => { window.usage = isPartial ? "partial" : "whole"; };
+			view.update();
+		} 0`, omitted, fakePage))
+		await(b, `window.usage`, want)
+	}
+}

@@ -33,6 +33,8 @@ import { count, duration, inPageZone, moment } from '../units.js';
  * @property {'firing' | 'pending'} state
  * @property {string} activeAt When its condition began to hold.
  * @property {string} [firedAt]
+ * @property {string} [keepFiringSince] Set while it fires only because of keep_firing_for.
+ * @property {boolean} [recovered] The current states show that its fault is over.
  * @property {string} value
  * @property {ObjectRef} [object]
  * @property {string} [level] The rank of its severity.
@@ -90,6 +92,15 @@ const lasting = ({ until }) => (until ? `until ${moment(Date.parse(until) / 1000
 
 /** @param {Alert} alert */
 const keyOf = ({ labels }) => JSON.stringify(labels);
+
+/**
+ * @param {Alert} alert
+ * @returns {string} the words before the text of an alert that still fires although its fault is not current, or ''
+ */
+function endOf({ recovered, keepFiringSince, held }) {
+  if (recovered) return 'Recovered, but not resolved yet: ';
+  return keepFiringSince && !held ? 'Not seen in the last evaluation, but not resolved yet: ' : '';
+}
 
 /** @param {Child} content */
 const message = content => content && h('span', { class: 'message' }, content);
@@ -407,19 +418,23 @@ export class AlertsView {
     } = alert;
     const link = objectLink(this.page, object, this.namespace);
     const text = annotations.description ?? annotations.message ?? annotations.summary;
+    const end = endOf(alert);
+    const note = alert.state === 'pending' ? annotations.evaluation_note : undefined;
     let tone = level === 'critical' ? 'critical' : 'warning';
-    if (silence || level === 'none' || level === 'info') tone = 'quiet';
+    if (silence || end || level === 'none' || level === 'info') tone = 'quiet';
     const body = h(
       'div',
       {},
+      end && h('b', {}, end),
       link,
       link && text && ': ',
       text,
       message(labelText),
-      message(annotations.action),
+      message(note && inPageZone(note)),
+      !end && message(annotations.action),
       silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
       alert.noReceiver && h('span', { class: 'message warm' }, 'No receiver gets this alert.'),
-      message(held && `The alert keeps its state: ${inPageZone(held)}`),
+      !end && message(held && `The alert keeps its state: ${inPageZone(held)}`),
       this.details(keyOf(alert), 'Chart, labels and silencing', () => this.alertDetails(alert)),
     );
     return h(

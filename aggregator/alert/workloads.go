@@ -162,6 +162,7 @@ func (w *workloads) beforeProbesEnded(namespace string, pods map[string]*state.O
 }
 
 // deletedPods returns the pods of a workload that have been deleted since a time, in Unix seconds. Each has Deleting set.
+// It omits the pods whose nodes were lost only afterwards.
 func (w *workloads) deletedPods(workload state.Ref, since int64) (all []*state.Object) {
 	// The controller reports the loss of a pod a moment after its deletion.
 	const statusLag = 30
@@ -172,7 +173,10 @@ func (w *workloads) deletedPods(workload state.Ref, since int64) (all []*state.O
 			all = append(all, &deleted)
 		}
 	})
-	return all
+	return slices.DeleteFunc(all, func(pod *state.Object) bool {
+		versions := w.objects.Recent(state.KindNode, "", pod.Pod.Node)
+		return len(versions) > 0 && health.LostAt(versions[len(versions)-1]) > pod.Deleting
+	})
 }
 
 // node is a [health.Nodes].

@@ -25,6 +25,10 @@ func TestOutages(t *testing.T) {
 		Metric: "kube_deployment_status_condition", Value: 1,
 		Labels: state.Labels{{"condition", "Progressing"}, {"reason", "ReplicaSetUpdated"}, {"status", "true"}},
 	}
+	complete := state.Sample{
+		Metric: "kube_deployment_status_condition", Value: 1,
+		Labels: state.Labels{{"condition", "Progressing"}, {"reason", "NewReplicaSetAvailable"}, {"status", "true"}},
+	}
 	updating := state.Sample{Metric: "kube_statefulset_status_update_revision", Labels: state.Labels{{"revision", "b"}}}
 	edited := func(kind state.Kind) state.Sample { return state.Sample{Metric: metricsOf(kind).generation, Value: 2} }
 	updated := state.Sample{Metric: "kube_deployment_status_replicas_updated", Value: 2}
@@ -65,6 +69,10 @@ func TestOutages(t *testing.T) {
 		"never started from zero": {state.KindDeployment, versions{deployment(900, 0, 0), deployment(600, 0, 2)}, true},
 		"a first start":           {state.KindDeployment, versions{created(deployment(500, 0, 2))}, false},
 		"down soon after that":    {state.KindDeployment, versions{created(deployment(500, 0, 2)), deployment(400, 2, 2), deployment(200, 0, 2)}, true},
+		"down right after that":   {state.KindStatefulSet, versions{created(set(200, 0, 1)), set(150, 1, 1), set(120, 0, 1)}, true},
+		"briefly down after that": {state.KindStatefulSet, versions{created(set(400, 0, 1)), set(50, 1, 1), set(20, 0, 1)}, false},
+		"edited right after that": {state.KindStatefulSet, versions{created(set(200, 0, 1)), set(150, 1, 1), set(120, 0, 1, edited(state.KindStatefulSet))}, false},
+		"its start was not seen":  {state.KindDeployment, versions{created(deployment(120, 0, 2, complete))}, true},
 		"a rollout":               {state.KindDeployment, versions{deployment(900, 2, 2), deployment(500, 0, 2), deployment(490, 0, 2, progressing)}, false},
 		"old pods end slowly":     {state.KindDeployment, versions{deployment(900, 2, 2), deployment(300, 0, 2, edited(state.KindDeployment))}, false},
 		"down after scaling":      {state.KindDeployment, versions{deployment(900, 1, 1), deployment(300, 0, 2, edited(state.KindDeployment), updated)}, true},

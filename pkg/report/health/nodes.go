@@ -106,3 +106,11 @@ func isSpot(node *state.Object) bool {
 func IsLost(node *state.Object) bool {
 	return node != nil && state.ConditionOf(node.Node.Conditions, "Ready").Status != "True"
 }
+
+// LostAt returns when a node stopped being ready, in Unix seconds, or 0 if it is ready.
+func LostAt(node *state.Object) int64 {
+	if !IsLost(node) {
+		return 0
+	}
+	return state.ConditionOf(node.Node.Conditions, "Ready").Since
+}

@@ -73,10 +73,31 @@ func (o *Outage) Starting() bool {
 	return o.Seconds < startPatience && o.isStart()
 }
 
-func (o *Outage) isStart() bool {
+// isStart reports whether the outage began with a start, and the workload has not failed after it.
+func (o *Outage) isStart() bool { return o.beganWithStart() && !o.hasFailedAfterStart() }
+
+// hasFailedAfterStart reports whether the present specification had a ready pod during the outage, and has lacked one for
+// the usual patience since.
+func (o *Outage) hasFailedAfterStart() bool {
+	generation := metricsOf(o.history.Kind).generation
+	present := o.history.Last().Resource.Value(generation)
+	for _, v := range o.history.Versions[o.first:o.last] {
+		wasReady := needsPods(o.history.Kind, v.Object) && !isDown(o.history.Kind, v.Object)
+		if wasReady && v.Object.Resource.Value(generation) == present {
+			return o.downtimeSince(v.At) >= outagePatience
+		}
+	}
+	return false
+}
+
+func (o *Outage) beganWithStart() bool {
 	versions := o.history.Versions
 	if o.first == 0 {
-		return o.Since-versions[0].Object.Created < startPatience || o.beganInRollout()
+		oldest := versions[0].Object
+		// The start may have ended before the history begins.
+		wasComplete := oldest.Resource.Value("kube_deployment_status_condition", "status", "true", "reason", "NewReplicaSetAvailable") == 1
+		isNew := o.Since-oldest.Created < startPatience
+		return (isNew && !wasComplete) || o.beganInRollout()
 	}
 	before := versions[o.first-1].Object
 	if before == nil {

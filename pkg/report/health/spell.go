@@ -48,7 +48,7 @@ func lastSpell(h *state.History, now int64, hasFault func(*state.Object) bool) (
 }
 
 // MayContinue reports whether the spell is ongoing, or in a break.
-func (s *Spell) MayContinue(now int64) bool { return now-s.Until <= maxBreak }
+func (s *Spell) MayContinue(now int64) bool { return now-s.Until < maxBreak }
 
 // Backdate moves the start of a spell to a time that the objects show, if the history does not have its start. 0 is no time.
 func (s *Spell) Backdate(since int64) {

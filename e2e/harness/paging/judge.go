@@ -89,8 +89,11 @@ func (j *judge) resolvingDeadline(f *Fault) time.Duration {
 		held := other.Span
 		switch {
 		case blinds(other, f):
+		case f.Kind == failingRequests && other.Kind == targetDown && other.Subject == f.Subject:
 		case f.Kind.needsSamples && (other.Kind == nodeDown || other.Kind == silentKubelet):
-			held.To = min(held.To, held.From+maxHold)
+			if held.To > deadline { // Otherwise the node's targets start while the alert still fires.
+				held.To = min(held.To, held.From+maxHold)
+			}
 		default:
 			continue
 		}

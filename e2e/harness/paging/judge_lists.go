@@ -30,6 +30,9 @@ func (j *judge) checkList(l List) {
 }
 
 func (j *judge) mustBeListed(f *Fault, at time.Duration) bool {
+	if slices.ContainsFunc(f.Breaks, func(b Span) bool { return b.contains(at) }) {
+		return false
+	}
 	return slices.ContainsFunc(f.Overdue, func(overdue Span) bool {
 		if len(f.Kind.problems) == 0 {
 			return overdue.contains(at) && at >= j.firingDeadline(f, overdue.From)

@@ -65,6 +65,8 @@ type workloadHistory struct {
 	outage *outage
 	// excused is when the workload last had enough ready pods, or a reason to lack them.
 	excused time.Duration
+	// lacked is the last time in which it lacked ready pods, without breaks that evaluations may miss.
+	lacked Span
 	// withoutErrors is when no request last failed.
 	withoutErrors time.Duration
 }
@@ -88,14 +90,18 @@ func (f *Fault) setGrade(g grade) {
 	if g >= suspect {
 		f.Suspect = min(f.Suspect, f.To)
 	}
-	if g < overdue {
-		return
+	if g == overdue {
+		f.Overdue = withMoment(f.Overdue, f.To)
 	}
-	if last := len(f.Overdue) - 1; last >= 0 && f.Overdue[last].To == f.To-kubemodel.Tick {
-		f.Overdue[last].To = f.To
-		return
+}
+
+// withMoment adds the time of a step to some spans.
+func withMoment(all []Span, at time.Duration) []Span {
+	if last := len(all) - 1; last >= 0 && all[last].To == at-kubemodel.Tick {
+		all[last].To = at
+		return all
 	}
-	f.Overdue = append(f.Overdue, Span{f.To, f.To})
+	return append(all, Span{at, at})
 }
 
 // allowFor grades a fault that is ordinary if it ends in time.
@@ -220,14 +226,19 @@ func (o *observer) observeLack(w *kubemodel.Workload, pods []*kubemodel.Pod, h *
 		return
 	}
 	f := o.faultOf(w, lacksPods)
+	if o.Length-h.lacked.To > earlyMargin {
+		h.lacked.From = o.Length
+	}
+	h.lacked.To = o.Length
+	lasted := h.lacked.To - h.lacked.From
 	switch {
 	case o.Length-h.excused >= patience:
 		f.setGrade(overdue)
 	case w.HasDeadline:
 	case w.RollingOut && w.Kind != kubemodel.Deployment:
-		f.setGrade(min(suspect, gradeBy(f.lasted(), patienceOfRollout)))
+		f.setGrade(min(suspect, gradeBy(lasted, patienceOfRollout)))
 	default:
-		f.setGrade(min(suspect, gradeBy(f.lasted(), patience)))
+		f.setGrade(min(suspect, gradeBy(lasted, patience)))
 	}
 }
 

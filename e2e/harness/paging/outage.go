@@ -26,8 +26,8 @@ type outage struct {
 	lostNode, mayMove bool
 	// isBroken is set if the workload cannot become ready by itself, and hasFailed once a container shows that.
 	isBroken, hasFailed bool
-	// isOverdue stays set, because an outage ends only when a pod is ready.
-	isOverdue bool
+	// overdueFor is how long the outage has been overdue. Once its message is due, only a ready pod ends it.
+	overdueFor time.Duration
 }
 
 func (o *observer) observeOutage(w *kubemodel.Workload, pods []*kubemodel.Pod, h *workloadHistory) {
@@ -41,7 +41,11 @@ func (o *observer) observeOutage(w *kubemodel.Workload, pods []*kubemodel.Pod, h
 		h.outage = &outage{began: o.Cluster.Now, isStart: !h.wasUp}
 	}
 	h.outage.update(w, o.Cluster.Now)
-	o.faultOf(w, noReadyPod).setGrade(h.outage.grade(w, pods, o.Cluster.Now))
+	f := o.faultOf(w, noReadyPod)
+	f.setGrade(h.outage.grade(w, pods, o.Cluster.Now))
+	if slices.ContainsFunc(pods, (*kubemodel.Pod).IsServing) {
+		f.Breaks = withMoment(f.Breaks, o.Length)
+	}
 }
 
 func (o *outage) update(w *kubemodel.Workload, now time.Time) {
@@ -69,9 +73,9 @@ func (o *outage) update(w *kubemodel.Workload, now time.Time) {
 // grade returns the present grade. An early alert about a broken workload is no false alarm.
 func (o *outage) grade(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) grade {
 	g := gradeBy(o.downtime, o.patience(w, pods, now))
-	o.isOverdue = o.isOverdue || g == overdue
 	switch {
-	case o.isOverdue:
+	case g == overdue, o.overdueFor > messageDelay:
+		o.overdueFor += kubemodel.Tick
 		return overdue
 	case o.isBroken:
 		return suspect

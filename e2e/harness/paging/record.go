@@ -63,6 +63,8 @@ type Fault struct {
 	Suspect time.Duration
 	// Overdue has the times in which the fault had lasted its documented delay.
 	Overdue []Span
+	// Breaks has the times in which the fault did not show, as when a crashing pod is ready.
+	Breaks []Span
 }
 
 type faultID struct {

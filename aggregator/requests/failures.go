@@ -229,6 +229,7 @@ func (next *failureReport) add(refs []state.Ref, e examination, last *failureRep
 	for _, ref := range refs {
 		found, isJudged := e.judged[ref]
 		if old, wasFailing := last.failing[ref]; wasFailing && !isJudged {
+			old.Held = true
 			found = &old
 		}
 		if found != nil {

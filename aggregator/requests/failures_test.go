@@ -188,8 +188,9 @@ func TestFailureOutlastsFailedQueries(t *testing.T) {
 	m := &memory{t: t, objects: objects{"web": {OldestPod: epoch}}}
 	m.responds(`code="500"`, onset, hour, 10)
 	m.watch(t, func(minute int, found problems.RequestFindings) {
-		if minute > 5 && (len(found.Failures) != 1 || len(found.Lacks) == 0) {
-			t.Errorf("in minute %d, got %+v, want the failure and a lack", minute, found)
+		isHeld := len(found.Failures) == 1 && found.Failures[0].Held
+		if isHeld != (minute > 5) || isHeld != (len(found.Lacks) > 0) {
+			t.Errorf("in minute %d, got %+v, want a held failure and a lack from minute 6 on", minute, found)
 		}
 		if minute == 5 {
 			m.err = errors.New("timeout")

@@ -39,6 +39,8 @@ func (r *run) readRequests() {
 	found := &r.fetched.requests
 	r.facts.Failures = slices.DeleteFunc(slices.Clone(found.Failures), func(f problems.Failure) bool { return !r.concerns(f.Namespace) })
 	r.facts.Regressions = slices.DeleteFunc(slices.Clone(found.Regressions), func(f problems.Regression) bool { return !r.concerns(f.Namespace) })
+	r.facts.RequestsAreChecked = true
+	r.facts.RequestLacks = found.Lacks
 	if r.hasPodOn(found.MissingNodes) {
 		r.skip("the requests on a missing node are unknown", problems.FailingRequests)
 	}

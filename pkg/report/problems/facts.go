@@ -56,6 +56,9 @@ type Facts struct {
 	Regressions []Regression
 	Shortages   []Shortage
 	Alerts      []Firing
+	// RequestsAreChecked is set if Failures has the result of a check. RequestLacks has what that could not cover.
+	RequestsAreChecked bool
+	RequestLacks       []RequestLack
 
 	// podsByWorkload caches the results of [Facts.podsOf].
 	podsByWorkload map[owner][]*state.Object

@@ -66,6 +66,7 @@ func incidentsOf(all []Problem) (incidents []*incident) {
 	}
 	for i := range all {
 		switch p := &all[i]; {
+		case p.held: // In another entry, it would seem current.
 		case p.Type == CrashLoop, p.Type == CannotStart, p.Type == Pending:
 			in := incidentOf(p)
 			in.ofPods = append(in.ofPods, p)

@@ -77,6 +77,12 @@ func TestIncidents(t *testing.T) {
 			f.down(200)
 			f.failing()
 		}, []string{"critical no_ready_pod cart [failing_requests]"}, down + " Requests fail."},
+		"requests that can no longer be counted": {func(f *Facts) {
+			f.pod("a")
+			f.down(200)
+			f.failing()
+			f.Failures[0].Held = true
+		}, []string{"critical no_ready_pod cart []", "critical failing_requests cart []"}, down},
 		"an old crash of one pod hides nothing": {func(f *Facts) {
 			f.pod("a", crashing(40))
 			f.pod("b")

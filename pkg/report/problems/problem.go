@@ -126,6 +126,8 @@ type Problem struct {
 	workloads int
 	// lacksMetric is set for an autoscaler that cannot get its metric.
 	lacksMetric bool
+	// held is set if the end of the problem would not be noticed.
+	held bool
 	// absorbed is set once the entry of its cause describes the problem.
 	absorbed bool
 }

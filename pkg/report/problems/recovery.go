@@ -22,9 +22,14 @@ const heldPrefix = "Held: for lack of data, it is unknown whether this has ended
 func holdStates(all []Problem) {
 	for i := range all {
 		if p := &all[i]; slices.Contains([]Type{NodeNotReady, CrashLoop, CannotStart, Pending}, p.Type) {
-			p.Detail = heldPrefix + p.Detail
+			p.hold()
 		}
 	}
+}
+
+func (p *Problem) hold() {
+	p.Detail = heldPrefix + p.Detail
+	p.held = true
 }
 
 // restsOnStates reports whether a built-in alert reads only the states of objects. It is held from the moment at which they
@@ -36,7 +41,9 @@ func restsOnStates(alert string) bool {
 // hasEnded reports whether the facts show that the cause of an alert has ended, whatever else is listed.
 func (f *Facts) hasEnded(a Firing) bool {
 	switch {
-	case a.Name == RequestsFailingAlert, a.Name == RolloutRegressedAlert:
+	case a.Name == RequestsFailingAlert:
+		return a.Kept || (a.Builtin && f.requestsSucceed(a.Object))
+	case a.Name == RolloutRegressedAlert:
 		return a.Kept
 	case a.Name == "APIServerDown":
 		watchesWork := a.Builtin && f.PodsAreCurrent

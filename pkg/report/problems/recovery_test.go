@@ -45,6 +45,12 @@ func TestAlertsAfterARecovery(t *testing.T) {
 				state.Sample{Metric: "kube_daemonset_status_desired_number_scheduled", Value: 2}, state.Sample{Metric: "kube_daemonset_status_number_ready", Value: 1}))
 		}
 	}
+	checked := func(lacks ...RequestLack) func(*Facts) {
+		return func(f *Facts) {
+			f.RequestsAreChecked = true
+			f.RequestLacks = lacks
+		}
+	}
 
 	deployment := state.Ref{Kind: state.KindDeployment, Namespace: "shop", Name: "web"}
 	daemonSet := state.Ref{Kind: state.KindDaemonSet, Namespace: "shop", Name: "logs"}
@@ -77,6 +83,9 @@ func TestAlertsAfterARecovery(t *testing.T) {
 		"the rollout is stuck":         {"DeploymentRolloutStuck", deployment, progressing("false"), true},
 		"a run has just succeeded":     {CronJobFailingAlert, cronJob, succeeded(30), false},
 		"the last success is older":    {CronJobFailingAlert, cronJob, succeeded(300), true},
+		"requests succeed again":       {RequestsFailingAlert, workload, checked(RequestLack{Type: FailingRequests, Namespace: "bank"}), false},
+		"requests are unknown":         {RequestsFailingAlert, workload, checked(RequestLack{Type: FailingRequests, Namespace: "shop"}), true},
+		"requests are not checked":     {RequestsFailingAlert, workload, nothing, true},
 		"the node is deleted":          {"NodeNotReady", node, nodeWith("node-2", "True"), false},
 		"nodes are unknown":            {"NodeNotReady", node, nothing, true},
 		"only a lost node lacks a pod": {"DaemonSetPodsMissing", daemonSet, lacksOneDaemon("Unknown"), false},
@@ -110,6 +119,7 @@ func TestEntriesAreHeldWhileStatesAreOutdated(t *testing.T) {
 	}{
 		"a crash loop":              {crashes, true, true},
 		"a crash loop that is seen": {crashes, false, false},
+		"requests that are unknown": {func(f *Facts) { f.Failures = []Failure{{Workload: cart, Held: true}} }, false, true},
 		"an alert about states":     {fires(WorkloadDownAlert), true, true},
 		"an alert about samples":    {fires("VolumeAlmostFull"), true, false},
 	} {

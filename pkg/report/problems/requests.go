@@ -1,6 +1,8 @@
 package problems
 
 import (
+	"slices"
+
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -25,6 +27,8 @@ type Failure struct {
 	PerSecond float64
 	// Detail has the share of the requests, where it was measured, the main endpoint or status, and any recent rollout.
 	Detail string
+	// Held is set if the last check could not judge the workload. The other fields are then from an earlier check.
+	Held bool
 }
 
 // RequestFindings holds the results of the periodic checks of requests, for all namespaces. Callers must not modify it.
@@ -48,10 +52,25 @@ type RequestLack struct {
 // failingRequests lists the failures, the one with the most failed requests as the worst.
 func failingRequests(f *Facts) (all []Problem) {
 	for _, one := range f.Failures {
-		all = append(all, Problem{
+		p := Problem{
 			Type: FailingRequests, Severity: Critical, Kind: one.Workload.Kind, Namespace: one.Namespace, Name: one.Workload.Name,
 			Since: one.Since, Detail: one.Detail, weight: one.PerSecond,
-		})
+		}
+		if one.Held {
+			p.hold()
+		}
+		all = append(all, p)
 	}
 	return all
+}
+
+// requestsSucceed reports whether the last check has judged the requests of a workload, and found no failure.
+func (f *Facts) requestsSucceed(w state.Ref) bool {
+	fails := func(one Failure) bool { return one.Namespace == w.Namespace && one.Workload.Name == w.Name }
+	mayHide := func(lack RequestLack) bool {
+		isOfNamespace := lack.Namespace == "" || lack.Namespace == w.Namespace
+		isOfWorkload := lack.Workload == "" || lack.Workload == w.Name
+		return lack.Type == FailingRequests && isOfNamespace && isOfWorkload
+	}
+	return f.RequestsAreChecked && !slices.ContainsFunc(f.Failures, fails) && !slices.ContainsFunc(f.RequestLacks, mayHide)
 }

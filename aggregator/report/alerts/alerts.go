@@ -123,7 +123,7 @@ func newFiring(a *alert.Alert) problems.Firing {
 	return problems.Firing{
 		Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
 		Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
-		Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Held: a.Held != "", Builtin: a.Builtin,
+		Labels: distinguishing(a.Labels), Kept: !a.KeepFiringSince.IsZero() && a.Held == "", Held: a.Held != "" || a.Unconfirmed, Builtin: a.Builtin,
 	}
 }
 

@@ -52,6 +52,7 @@ func (r *run) readCronJobs(ctx context.Context) error {
 func (r *run) readHistories(ctx context.Context, kind state.Kind, checks ...problems.Type) (all []state.History, _ error) {
 	if r.facts.APIServer.UnreachableSince != 0 {
 		r.skip(whyUnreachable, checks...)
+		r.facts.UnwatchedKinds = append(r.facts.UnwatchedKinds, kind)
 		return nil, nil
 	}
 	filter := state.Filter{Period: r.since(problems.Window), Namespace: r.request.Namespace, Kinds: []state.Kind{kind}}
@@ -64,6 +65,7 @@ func (r *run) readHistories(ctx context.Context, kind state.Kind, checks ...prob
 	})
 	if len(unwatched) > 0 {
 		r.skip(unwatched[0].Why, checks...)
+		r.facts.UnwatchedKinds = append(r.facts.UnwatchedKinds, kind)
 		return nil, err
 	}
 	return all, err

@@ -18,6 +18,8 @@ type FaultKind struct {
 	measuredFor time.Duration
 	// isCounted is set if one alert counts the faults of a namespace or of the cluster. No silence of an object covers it.
 	isCounted bool
+	// hasBreaks is set if the present state of the objects may not show how long the fault has lasted.
+	hasBreaks bool
 	// needsSamples is set if the alert keeps its state while a node has no samples.
 	needsSamples bool
 }
@@ -28,7 +30,7 @@ func (k *FaultKind) String() string { return k.name }
 var (
 	noReadyPod = &FaultKind{
 		name: "has no ready pod", alerts: []string{"WorkloadDown"}, critical: true, problems: []string{"no_ready_pod"},
-		pendingFor: 2 * time.Minute, keptFor: time.Minute + 80*time.Second,
+		pendingFor: 2 * time.Minute, keptFor: time.Minute + 80*time.Second, hasBreaks: true,
 	}
 	lacksPods = &FaultKind{
 		name:       "lacks ready pods",

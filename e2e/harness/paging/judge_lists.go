@@ -37,8 +37,18 @@ func (j *judge) mustBeListed(f *Fault, at time.Duration) bool {
 		if len(f.Kind.problems) == 0 {
 			return overdue.contains(at) && at >= j.firingDeadline(f, overdue.From)
 		}
-		return overdue.contains(at) && at >= overdue.From+listDelay
+		return overdue.contains(at) && at >= j.listingDeadline(f, overdue.From)
 	})
+}
+
+// listingDeadline returns when the list must have a fault that became overdue at some time. An outage that was not
+// reported before Rollcall became blind must last its delay anew.
+func (j *judge) listingDeadline(f *Fault, overdue time.Duration) time.Duration {
+	deadline := j.firingDeadline(f, overdue)
+	if wasBlind := deadline > overdue+messageDelay; wasBlind && f.Kind.hasBreaks {
+		return deadline - messageDelay
+	}
+	return overdue + listDelay
 }
 
 // reports reports whether the list has a fault, or names its check as not made.
@@ -48,7 +58,8 @@ func (l List) reports(f *Fault) bool {
 		check = f.Kind.problems[0]
 	}
 	for _, u := range l.Unchecked {
-		if slices.Contains(u.Types, check) {
+		// A new aggregator lacks the past of a fault with breaks, and has it only from the alert.
+		if slices.Contains(u.Types, check) || (f.Kind.hasBreaks && slices.Contains(u.Types, alertEntry)) {
 			return true
 		}
 	}

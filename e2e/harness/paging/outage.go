@@ -65,6 +65,7 @@ func (o *outage) update(w *kubemodel.Workload, now time.Time) {
 			continue
 		}
 		o.lostNode = true
+		o.isBroken = o.isBroken || (w.Recreate && w.RollingOut) // The rollout waits for the end of this pod.
 		isNodeGoing := p.Node.Spot || !p.Node.Exists()
 		o.mayMove = o.mayMove || w.Kind == kubemodel.Deployment || (w.Kind == kubemodel.StatefulSet && isNodeGoing)
 	}

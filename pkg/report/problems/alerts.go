@@ -25,7 +25,7 @@ type Firing struct {
 	Builtin bool
 	// Kept is set if the alert fires only because of keep_firing_for.
 	Kept bool
-	// Held is set if the alert keeps its state because its last evaluation lacked data.
+	// Held is set if the alert keeps its state because its last evaluation lacked data, or if it has only been restored.
 	Held bool
 	// Silenced is set if a silence covers the alert.
 	Silenced bool
@@ -150,8 +150,7 @@ func reports(a Firing, p Problem) bool {
 }
 
 func (f *Facts) problemOf(a Firing) Problem {
-	lacksStates := f.StatesAreOutdated && a.Builtin && restsOnStates(a.Name)
-	if lacksStates && !a.Kept {
+	if a.Builtin && !a.Kept && f.wouldMissEnd(a) {
 		a.Held = true
 	}
 	p := Problem{

@@ -41,6 +41,8 @@ type Facts struct {
 	// Workloads and Autoscalers have the last [Window] of the existing objects whose kinds are watched now.
 	Workloads   []state.History
 	Autoscalers []state.History
+	// UnwatchedKinds lists the kinds that these lack.
+	UnwatchedKinds []state.Kind
 	// Kills are the OOM kills in the change logs. The current pods may show them again, and newer ones.
 	Kills []events.Event
 	// Missing lists the nodes without a sample of the newest slot.

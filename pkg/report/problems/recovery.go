@@ -32,8 +32,15 @@ func (p *Problem) hold() {
 	p.held = true
 }
 
-// restsOnStates reports whether a built-in alert reads only the states of objects. It is held from the moment at which they
-// are outdated, although its rule notices that only later.
+// wouldMissEnd reports whether the data of a built-in alert is missing now. Its rule notices that only later.
+func (f *Facts) wouldMissEnd(a Firing) bool {
+	if a.Name == RequestsFailingAlert {
+		return f.requestsMayFail(a.Object)
+	}
+	return restsOnStates(a.Name) && (f.StatesAreOutdated || slices.Contains(f.UnwatchedKinds, a.Object.Kind))
+}
+
+// restsOnStates reports whether a built-in alert reads only the states of objects.
 func restsOnStates(alert string) bool {
 	return isAbout(alert, []Type{NodeNotReady, CrashLoop, CannotStart, Pending, NoReadyPod}) || alert == CronJobFailingAlert
 }

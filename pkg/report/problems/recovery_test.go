@@ -121,7 +121,15 @@ func TestEntriesAreHeldWhileStatesAreOutdated(t *testing.T) {
 		"a crash loop that is seen": {crashes, false, false},
 		"requests that are unknown": {func(f *Facts) { f.Failures = []Failure{{Workload: cart, Held: true}} }, false, true},
 		"an alert about states":     {fires(WorkloadDownAlert), true, true},
-		"an alert about samples":    {fires("VolumeAlmostFull"), true, false},
+		"its kind is not watched": {func(f *Facts) {
+			fires(WorkloadDownAlert)(f)
+			f.UnwatchedKinds = []state.Kind{workload.Kind}
+		}, false, true},
+		"an alert about unknown requests": {func(f *Facts) {
+			fires(RequestsFailingAlert)(f)
+			f.RequestLacks = []RequestLack{{Type: FailingRequests}}
+		}, false, true},
+		"an alert about samples": {fires("VolumeAlmostFull"), true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &Facts{Now: now, Pods: map[Name]*state.Object{}, StatesAreOutdated: tt.outdated}

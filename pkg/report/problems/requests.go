@@ -64,13 +64,17 @@ func failingRequests(f *Facts) (all []Problem) {
 	return all
 }
 
-// requestsSucceed reports whether the last check has judged the requests of a workload, and found no failure.
-func (f *Facts) requestsSucceed(w state.Ref) bool {
-	fails := func(one Failure) bool { return one.Namespace == w.Namespace && one.Workload.Name == w.Name }
-	mayHide := func(lack RequestLack) bool {
+// requestsMayFail reports whether the last check could not judge the requests of a workload.
+func (f *Facts) requestsMayFail(w state.Ref) bool {
+	return slices.ContainsFunc(f.RequestLacks, func(lack RequestLack) bool {
 		isOfNamespace := lack.Namespace == "" || lack.Namespace == w.Namespace
 		isOfWorkload := lack.Workload == "" || lack.Workload == w.Name
 		return lack.Type == FailingRequests && isOfNamespace && isOfWorkload
-	}
-	return f.RequestsAreChecked && !slices.ContainsFunc(f.Failures, fails) && !slices.ContainsFunc(f.RequestLacks, mayHide)
+	})
+}
+
+// requestsSucceed reports whether the last check has judged the requests of a workload, and found no failure.
+func (f *Facts) requestsSucceed(w state.Ref) bool {
+	fails := func(one Failure) bool { return one.Namespace == w.Namespace && one.Workload.Name == w.Name }
+	return f.RequestsAreChecked && !slices.ContainsFunc(f.Failures, fails) && !f.requestsMayFail(w)
 }

@@ -1556,6 +1556,10 @@ components:
                 items:
                   type: string
                 type: array
+              impending:
+                description: True if it has no problem yet, but will have one unless
+                  a pod becomes ready.
+                type: boolean
               kind:
                 description: Its kind.
                 type: string
@@ -1684,13 +1688,19 @@ components:
                 properties:
                   desired:
                     description: The number of pods that a Deployment, StatefulSet
-                      or DaemonSet should have. For other kinds, it is the number
-                      of existing pods.
+                      or DaemonSet should have, or that the ReplicaSets of another
+                      kind want. With `desiredUnknown`, it is the number of existing
+                      pods.
                     format: int64
                     type: integer
+                  desiredUnknown:
+                    description: True if no object states how many pods the workload
+                      should have.
+                    type: boolean
                   ready:
                     description: The number of ready pods. It may exceed `desired`
-                      during a rollout.
+                      during a rollout. While pods are not watched, it is what their
+                      controller reports.
                     format: int64
                     type: integer
                 required:
@@ -1703,6 +1713,23 @@ components:
                   as in `kubectl get pods`.
                 format: int64
                 type: integer
+              schedule:
+                description: The runs of a CronJob.
+                properties:
+                  lastSuccess:
+                    description: When a Job last succeeded.
+                    format: int64
+                    type: integer
+                  nextRun:
+                    description: When the next Job is due, unless the CronJob is suspended.
+                      It is in the past if that Job has not started.
+                    format: int64
+                    type: integer
+                  suspended:
+                    description: True if the CronJob is suspended.
+                    type: boolean
+                title: Schedule
+                type: object
               traffic:
                 description: Its requests in the last 5 minutes. The figures are up
                   to about a minute old.
@@ -1773,6 +1800,39 @@ components:
                 description: The command that reverts that rollout, if it has probably
                   caused a problem.
                 type: string
+              version:
+                description: What its pods run. It is absent without pods.
+                properties:
+                  image:
+                    description: The image of the main container. During an update,
+                      it is from the pods that are not updated.
+                    type: string
+                  update:
+                    description: The rollout that has not reached all pods, if there
+                      is one. It may be blocked or paused.
+                    properties:
+                      image:
+                        description: The new image. It is absent if it is unknown,
+                          or has the version that the old pods run.
+                        type: string
+                      pods:
+                        description: The number of existing pods.
+                        format: int64
+                        type: integer
+                      updated:
+                        description: The number of updated pods, whether or not they
+                          are ready.
+                        format: int64
+                        type: integer
+                    required:
+                    - updated
+                    - pods
+                    title: Update
+                    type: object
+                required:
+                - image
+                title: Version
+                type: object
             required:
             - namespace
             - kind
@@ -1780,6 +1840,10 @@ components:
             title: WorkloadHealth
             type: object
           type: array
+        impending:
+          description: How many of the unready workloads have `impending`.
+          format: int64
+          type: integer
         rolloutsSince:
           description: The time from which rollouts are known.
           format: int64
@@ -2769,13 +2833,19 @@ components:
                 properties:
                   desired:
                     description: The number of pods that a Deployment, StatefulSet
-                      or DaemonSet should have. For other kinds, it is the number
-                      of existing pods.
+                      or DaemonSet should have, or that the ReplicaSets of another
+                      kind want. With `desiredUnknown`, it is the number of existing
+                      pods.
                     format: int64
                     type: integer
+                  desiredUnknown:
+                    description: True if no object states how many pods the workload
+                      should have.
+                    type: boolean
                   ready:
                     description: The number of ready pods. It may exceed `desired`
-                      during a rollout.
+                      during a rollout. While pods are not watched, it is what their
+                      controller reports.
                     format: int64
                     type: integer
                 required:
@@ -3302,12 +3372,18 @@ components:
           properties:
             desired:
               description: The number of pods that a Deployment, StatefulSet or DaemonSet
-                should have. For other kinds, it is the number of existing pods.
+                should have, or that the ReplicaSets of another kind want. With `desiredUnknown`,
+                it is the number of existing pods.
               format: int64
               type: integer
+            desiredUnknown:
+              description: True if no object states how many pods the workload should
+                have.
+              type: boolean
             ready:
               description: The number of ready pods. It may exceed `desired` during
-                a rollout.
+                a rollout. While pods are not watched, it is what their controller
+                reports.
               format: int64
               type: integer
           required:

@@ -41,6 +41,8 @@ type HealthList struct {
 	Warning  int `json:"warning"`
 	// Unready counts the selected workloads that lack ready pods, but have no problem.
 	Unready int `json:"unready,omitempty"`
+	// Impending counts the unready workloads that have [WorkloadHealth.Impending].
+	Impending int `json:"impending,omitempty"`
 	// RolloutsSince is the time from which rollouts are known, in Unix seconds, or 0 if none are.
 	RolloutsSince int64                `json:"rolloutsSince,omitempty"`
 	Unchecked     []problems.Unchecked `json:"unchecked,omitempty"`
@@ -57,6 +59,10 @@ type WorkloadHealth struct {
 	Problems []problems.Problem `json:"problems,omitempty"`
 	// Readiness is nil if it is unknown, and for Jobs.
 	Readiness *health.Readiness `json:"readiness,omitempty"`
+	// Impending is set if the workload has no problem yet, but will have one unless a pod becomes ready.
+	Impending bool `json:"impending,omitempty"`
+	// Schedule is set for a CronJob.
+	Schedule *health.Schedule `json:"schedule,omitempty"`
 	// Pods counts the pods that have not finished and are not being deleted. Restarts sums the restarts of their containers,
 	// and LastRestart is in Unix seconds. All three are nil or 0 while pods are not watched.
 	Pods        *int  `json:"pods,omitempty"`
@@ -64,6 +70,8 @@ type WorkloadHealth struct {
 	LastRestart int64 `json:"lastRestart,omitempty"`
 	// Images are those of the pod template, or else of the newest pod.
 	Images []string `json:"images,omitempty"`
+	// Version is what the pods run. It is nil without pods.
+	Version *health.Version `json:"version,omitempty"`
 	// LastRollout is in Unix seconds. Undo is the command that reverts it, if it has probably caused a problem.
 	LastRollout int64               `json:"lastRollout,omitempty"`
 	Undo        string              `json:"undo,omitempty"`

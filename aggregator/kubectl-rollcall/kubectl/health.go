@@ -47,11 +47,18 @@ func readyColumn[T any](items []T, readinessOf func(T) *health.Readiness) column
 	return column{title: "READY", rank: onlyWide}
 }
 
+// readyCell returns a single word, because scripts read cells by position.
 func readyCell(r *health.Readiness) string {
-	if r == nil {
+	switch {
+	case r == nil:
 		return "-"
+	case !r.DesiredUnknown:
+		return fmt.Sprintf("%d/%d", r.Ready, r.Desired)
+	case r.Lacks():
+		return fmt.Sprintf("%d+%dunready", r.Ready, r.Desired-r.Ready)
+	default:
+		return strconv.Itoa(r.Ready)
 	}
-	return fmt.Sprintf("%d/%d", r.Ready, r.Desired)
 }
 
 // readyFields returns the ready and the desired pods for CSV. They are empty if r is nil.
@@ -119,8 +126,11 @@ func workloadState(w *client.Workload, current *apiv1.WorkloadHealth, now time.T
 	if current == nil {
 		return []table{{title: strings.Join(append(sentences, autoscalerSentences(w.Autoscalers)...), " ")}}
 	}
-	if version := versionOf(current); version != "-" {
+	if version := versionText(current); version != "-" {
 		sentences = append(sentences, "Its version is "+version+".")
+	}
+	if current.Schedule != nil {
+		sentences = append(sentences, scheduleSentences(current.Schedule, now)...)
 	}
 	sentences = append(sentences, autoscalerSentences(current.Autoscalers)...)
 	listed := table{needsHeader: true, columns: []column{{title: "SEVERITY"}, {title: "PROBLEM"}, {title: "DETAIL", text: true}}}
@@ -133,6 +143,23 @@ func workloadState(w *client.Workload, current *apiv1.WorkloadHealth, now time.T
 		lines = append(lines, table{title: title, command: current.Undo})
 	}
 	return lines
+}
+
+func scheduleSentences(s *health.Schedule, now time.Time) []string {
+	last := "No run has succeeded yet."
+	if s.LastSuccess != 0 {
+		last = "Its last success was at " + clock(s.LastSuccess, now) + "."
+	}
+	switch {
+	case s.Suspended:
+		return []string{last, "It is suspended."}
+	case s.NextRun == 0:
+		return []string{last}
+	case s.NextRun < now.Unix():
+		return []string{last, "Its next run has been due since " + clock(s.NextRun, now) + "."}
+	default:
+		return []string{last, "Its next run is at " + clock(s.NextRun, now) + "."}
+	}
 }
 
 // unlistedVerdict returns the verdict on a rollout without the sentences that a current problem has. current may be nil.

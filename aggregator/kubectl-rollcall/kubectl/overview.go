@@ -49,7 +49,7 @@ func newHealth(o *options) *cobra.Command {
 				covered := coverage{current: resp.Coverage}
 				return &overview{
 					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, Unready: resp.Unready, RolloutsSince: resp.RolloutsSince,
-					Unchecked: resp.Unchecked, TrafficWarnings: resp.TrafficWarnings,
+					Impending: resp.Impending, Unchecked: resp.Unchecked, TrafficWarnings: resp.TrafficWarnings,
 					verdict: covered.verdict(), coverage: covered, namespace: namespace, search: search, now: o.now(),
 				}, nil
 			})
@@ -99,6 +99,9 @@ func searchHealth(ctx context.Context, c *client.Client, namespace, text string,
 		case w.Readiness.Lacks():
 			resp.Unready++
 		}
+		if w.Impending {
+			resp.Impending++
+		}
 	}
 	resp.Total = len(resp.Health)
 	resp.Health = resp.Health[:min(resp.Total, int(limit))]
@@ -108,9 +111,20 @@ func searchHealth(ctx context.Context, c *client.Client, namespace, text string,
 	return resp, nil
 }
 
-// unreadyRemark describes the workloads that lack ready pods without having a problem.
-func unreadyRemark(count int) string {
-	return "Not a problem yet: " + obs.Count(count, "workload") + " with too few ready pods."
+// unreadyRemark describes the workloads that lack ready pods without having a problem. unready includes impending.
+func unreadyRemark(unready, impending int) string {
+	var sentences []string
+	if impending > 0 {
+		sentences = append(sentences, "Not a problem yet: "+obs.Count(impending, "workload")+" without a ready pod.")
+	}
+	if unready > impending {
+		noun := "workload"
+		if impending > 0 {
+			noun = "other workload"
+		}
+		sentences = append(sentences, "Too few pods are ready in "+obs.Count(unready-impending, noun)+".")
+	}
+	return strings.Join(sentences, " ")
 }
 
 // An overview is a report of the workloads that are worst off. Its fields are those of [apiv1.HealthList].
@@ -120,6 +134,7 @@ type overview struct {
 	Critical        int                    `json:"critical"`
 	Warning         int                    `json:"warning"`
 	Unready         int                    `json:"unready,omitempty"`
+	Impending       int                    `json:"impending,omitempty"`
 	RolloutsSince   int64                  `json:"rolloutsSince,omitempty"`
 	Unchecked       []problems.Unchecked   `json:"unchecked,omitempty"`
 	TrafficWarnings []string               `json:"trafficWarnings,omitempty"`
@@ -151,7 +166,47 @@ func (r *overview) tables() []table {
 		row = append(row, cmp.Or(countField(w.Restarts), "?"), clock(w.LastRollout, r.now), autoscalerCell(w.Autoscalers), versionOf(w), cmp.Or(string(w.Severity()), "-"))
 		t.rows = append(t.rows, row)
 	}
-	return []table{t}
+	tables := []table{t}
+	for _, further := range []table{r.updates(), r.schedules()} {
+		if len(further.rows) > 0 {
+			tables = append(tables, further)
+		}
+	}
+	return tables
+}
+
+// updates returns the table of the unfinished rollouts. A narrow terminal has no room for the column VERSION.
+func (r *overview) updates() table {
+	t := table{needsHeader: true, columns: []column{
+		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "UNFINISHED ROLLOUT"}, {title: "VERSION", text: true},
+	}}
+	for i := range r.Items {
+		if w := &r.Items[i]; w.Version != nil && w.Version.Update != nil {
+			t.rows = append(t.rows, []string{w.Namespace, reference(w.Kind, w.Name), versionText(w)})
+		}
+	}
+	return t
+}
+
+// schedules returns the table of the CronJobs.
+func (r *overview) schedules() table {
+	t := table{needsHeader: true, columns: []column{
+		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "CRONJOB"}, {title: "LAST SUCCESS"}, {title: "NEXT RUN"},
+	}}
+	for _, w := range r.Items {
+		s := w.Schedule
+		if s == nil {
+			continue
+		}
+		next := clock(s.NextRun, r.now)
+		if s.Suspended {
+			next = "suspended"
+		} else if s.NextRun != 0 && s.NextRun < r.now.Unix() {
+			next = "due since " + next
+		}
+		t.rows = append(t.rows, []string{w.Namespace, w.Name, clock(s.LastSuccess, r.now), next})
+	}
+	return t
 }
 
 // problemCell returns the type of the worst problem, and the number of the others.
@@ -193,12 +248,33 @@ func autoscalerCell(all []health.Autoscaler) string {
 	return "inactive"
 }
 
-// versionOf returns the tag of a workload's first image.
+// versionOf returns the tag that a workload's pods run, and the next tag during a rollout, as a single word.
 func versionOf(w *apiv1.WorkloadHealth) string {
-	if len(w.Images) == 0 {
+	v := w.Version
+	hasNoPod := w.Pods != nil && *w.Pods == 0
+	switch {
+	case v == nil && (hasNoPod || len(w.Images) == 0):
 		return "-"
+	case v == nil: // Releases up to 0.6 report only the template.
+		return tag(w.Images[0])
+	case v.Update != nil && v.Update.Image != "":
+		return tag(v.Image) + "→" + tag(v.Update.Image)
+	default:
+		return tag(v.Image)
 	}
-	return tag(w.Images[0])
+}
+
+// versionText returns a phrase such as "v1" or "v1 → v2, 0 of 3 updated".
+func versionText(w *apiv1.WorkloadHealth) string {
+	if w.Version == nil || w.Version.Update == nil {
+		return versionOf(w)
+	}
+	update := w.Version.Update
+	text := tag(w.Version.Image)
+	if update.Image != "" {
+		text += " → " + tag(update.Image)
+	}
+	return fmt.Sprintf("%s, %d of %d updated", text, update.Updated, update.Pods)
 }
 
 // countField returns "" for an unknown number.
@@ -219,7 +295,7 @@ func (r *overview) remarks() (lines []string) {
 		lines = append(lines, "No workload is known in "+scope(r.namespace)+".")
 	}
 	if r.Unready > 0 {
-		lines = append(lines, unreadyRemark(r.Unready))
+		lines = append(lines, unreadyRemark(r.Unready, r.Impending))
 	}
 	// The warnings describe the outages.
 	unread := slices.DeleteFunc(slices.Clone(r.Items), func(w apiv1.WorkloadHealth) bool { return !w.TrafficUnread || w.TrafficOutage != "" })
@@ -237,6 +313,7 @@ func (r *overview) records() [][]string {
 	rows := [][]string{{
 		"namespace", "kind", "name", "severity", "problems", "ready", "desired", "requestsPerSecond", "errorRatio", "latencyP95", "latencyP95Bound",
 		"requestsUnread", "restarts", "lastRestart", "lastRollout", "images", "autoscaler", "autoscalerDesired", "autoscalerMin", "autoscalerMax", "autoscalerTrouble",
+		"desiredUnknown", "runningImage", "nextImage", "updatedPods", "suspended", "lastSuccess", "nextRun",
 	}}
 	for i := range r.Items {
 		w := &r.Items[i]
@@ -255,7 +332,24 @@ func (r *overview) records() [][]string {
 		}
 		names := []string{w.Namespace, string(w.Kind), w.Name, string(w.Severity()), strings.Join(types, " ")}
 		past := []string{strconv.FormatBool(w.TrafficUnread), countField(w.Restarts), unix(w.LastRestart), unix(w.LastRollout), strings.Join(w.Images, " ")}
-		rows = append(rows, slices.Concat(names, readyFields(w.Readiness), served, past, scaled))
+		rows = append(rows, slices.Concat(names, readyFields(w.Readiness), served, past, scaled, runningFields(w)))
 	}
 	return rows
+}
+
+// runningFields returns the CSV fields from desiredUnknown to nextRun.
+func runningFields(w *apiv1.WorkloadHealth) []string {
+	desiredUnknown := strconv.FormatBool(w.Readiness != nil && w.Readiness.DesiredUnknown)
+	version := make([]string, 3)
+	if v := w.Version; v != nil {
+		version[0] = v.Image
+		if v.Update != nil {
+			version = []string{v.Image, v.Update.Image, strconv.Itoa(v.Update.Updated)}
+		}
+	}
+	schedule := make([]string, 3)
+	if s := w.Schedule; s != nil {
+		schedule = []string{strconv.FormatBool(s.Suspended), unix(s.LastSuccess), unix(s.NextRun)}
+	}
+	return slices.Concat([]string{desiredUnknown}, version, schedule)
 }

@@ -28,7 +28,22 @@ func healthServer(t *testing.T) string {
 		"problems":[{"type":"no_ready_pod","severity":"critical","detail":"No pod is ready."}]}`
 	const down = `{"kind":"Deployment","name":"half","readiness":{"ready":2,"desired":10},"traffic":{"perSecond":5},"trafficUnread":true,"trafficOutage":"one is down"},
 		{"kind":"Deployment","name":"mute","trafficUnread":true,"trafficOutage":"all are down"}`
+	running := fmt.Sprintf(`{"kind":"Deployment","name":"api","readiness":{"ready":3,"desired":3},"images":["api:v2"],
+		"version":{"image":"api:v1","update":{"image":"api:v2","updated":0,"pods":3}}},
+		{"kind":"Deployment","name":"idle","readiness":{"ready":0,"desired":0},"pods":0,"images":["idle:v1"]},
+		{"kind":"Cluster","name":"db","readiness":{"ready":2,"desired":3,"desiredUnknown":true},"version":{"image":"db:16"}},
+		{"kind":"Cluster","name":"new","readiness":{"ready":0,"desired":1,"desiredUnknown":true},"impending":true},
+		{"kind":"Kafka","name":"queue","readiness":{"ready":2,"desired":2,"desiredUnknown":true}},
+		{"kind":"CronJob","name":"backup","schedule":{"lastSuccess":%d,"nextRun":%d}},
+		{"kind":"CronJob","name":"late","schedule":{"nextRun":%[1]d}},
+		{"kind":"CronJob","name":"paused","schedule":{"suspended":true}}`, now.Unix()-600, now.Unix()+600)
 	mux := http.NewServeMux()
+	mux.HandleFunc("GET /api/v1/health/running", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"health":[%s],"total":8,"unready":2,"impending":1,%s}`, running, whole)
+	})
+	mux.HandleFunc("GET /api/v1/problem/running", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"problems":[],"noPods":true,%s}`, whole)
+	})
 	mux.HandleFunc("GET /api/v1/health", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"health":[%s,%s],"total":5,"warning":1,"unchecked":[{"types":["throttled"],"why":"its source is off"}],%s}`, checkout, others, whole)
 	})
@@ -86,6 +101,7 @@ func TestHealth(t *testing.T) {
 		"workload nopods -n shop", "workload deploy/nopods -n shop", "workload deploy/nopods -n shop -o patch",
 		"workload hpa/checkout -n shop --since 1h", "workload hpa/none -n shop", "health -n shop --search deploy/checkout", "health -n shop --search sts/checkout",
 		"health -n down", "problems -n down",
+		"health -n running", "health -n running -o wide", "health -n running -o csv", "health -n running --no-headers", "problems -n running",
 	} {
 		fmt.Fprintln(&all, "\n# kubectl rollcall", line)
 		all.WriteString(call(t.Context(), false, append(strings.Fields(line), "--server", server)...))

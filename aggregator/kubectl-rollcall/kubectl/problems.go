@@ -69,17 +69,18 @@ func readProblems(ctx context.Context, c *client.Client, namespace string, now t
 	if err != nil {
 		return nil, err
 	}
-	var unready int
-	if resp.Total == 0 && !resp.NoPods {
+	var workloads client.Response
+	if resp.Total == 0 {
 		// This only adds a remark, and earlier releases lack the route.
 		if all, err := c.Get(ctx, below("health", namespace), url.Values{"limit": {"1"}, "cached": {"true"}}); err == nil {
-			unready = all.Unready
+			workloads = *all
 		}
 	}
 	covered := coverage{current: resp.Coverage}
 	return &problemReport{
 		Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, NoPods: resp.NoPods, Alerting: resp.Alerting,
-		verdict: covered.verdict(), coverage: covered, namespace: namespace, unready: unready, now: now,
+		verdict: covered.verdict(), coverage: covered, namespace: namespace, now: now,
+		workloads: workloads.Total, unready: workloads.Unready, impending: workloads.Impending,
 	}, nil
 }
 
@@ -94,9 +95,9 @@ type problemReport struct {
 
 	coverage  coverage
 	namespace string
-	// unready is set only if there is no problem.
-	unready int
-	now     time.Time
+	// These count workloads, and are set only if there is no problem.
+	workloads, unready, impending int
+	now                           time.Time
 }
 
 // check returns an error unless the report shows that no problem has at least a severity.
@@ -167,7 +168,7 @@ func (r *problemReport) remarks() (lines []string) {
 	switch {
 	case r.Total > len(r.Problems):
 		lines = append(lines, fmt.Sprintf("Only the worst %d of %d problems are listed.", len(r.Problems), r.Total))
-	case r.NoPods:
+	case r.NoPods && r.workloads == 0:
 		lines = append(lines, noPods(r.namespace))
 	case r.Total == 0 && slices.ContainsFunc(r.Unchecked, isMainCheck):
 		lines = append(lines, "The main checks could not run, so there may be problems.")
@@ -177,7 +178,7 @@ func (r *problemReport) remarks() (lines []string) {
 		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
 	}
 	if r.unready > 0 {
-		lines = append(lines, unreadyRemark(r.unready)+" See: kubectl rollcall health")
+		lines = append(lines, unreadyRemark(r.unready, r.impending)+" See: kubectl rollcall health")
 	}
 	lines = append(lines, uncheckedRemarks(r.Unchecked)...)
 	if a := r.Alerting; a != nil && a.Pending > 0 {

@@ -1,5 +1,5 @@
 // Package current reads the existing objects, and the readiness of pods and workloads, from the aggregator's memory. The
-// packages top and workload share it.
+// packages health, top and workload share it.
 package current
 
 import (
@@ -42,12 +42,22 @@ func PodReadiness(ctx context.Context, from Objects, namespace string, pods []st
 	return found
 }
 
-// WorkloadReadiness returns what controllers report. For other kinds, it counts the existing pods as desired. Jobs have no readiness.
+// WorkloadReadiness returns the [health.Workload.Readiness] of some workloads. While pods are not watched, it returns what
+// controllers report.
 func WorkloadReadiness(ctx context.Context, from Objects, namespace string, workloads []state.Ref) map[state.Ref]*health.Readiness {
-	found := map[state.Ref]*health.Readiness{}
+	all := map[state.Ref]*health.Workload{}
 	names := map[state.Kind][]string{}
+	var namespaces, ofCustomKinds []string
 	for _, w := range workloads {
+		if w.Kind == state.KindJob || w.Kind == state.KindCronJob {
+			continue
+		}
+		all[w] = &health.Workload{Kind: w.Kind}
 		names[w.Kind] = append(names[w.Kind], w.Name)
+		namespaces = append(namespaces, w.Namespace)
+		if health.IsCountedByPods(w.Kind) {
+			ofCustomKinds = append(ofCustomKinds, w.Namespace)
+		}
 	}
 	for _, kind := range health.Kinds() {
 		if len(names[kind]) == 0 {
@@ -55,63 +65,87 @@ func WorkloadReadiness(ctx context.Context, from Objects, namespace string, work
 		}
 		// The label pod stands for the name of any object.
 		for _, h := range OfKind(ctx, from, kind, namespace, model.Select().And(model.PodLabel, names[kind])) {
-			found[withoutUID(h.Ref)] = health.OfWorkload(kind, h.Last())
+			if w := all[withoutUID(h.Ref)]; w != nil {
+				w.Controller = h.Last()
+			}
 		}
 	}
-	pods := map[state.Ref][]*state.Object{}
-	var namespaces []string
-	for _, w := range workloads {
-		if health.IsCountedByPods(w.Kind) {
-			pods[w] = nil
-			namespaces = append(namespaces, w.Namespace)
+	if len(ofCustomKinds) > 0 {
+		for ref, own := range ReplicaSets(ctx, from, namespace, model.Select().And(model.NamespaceLabel, distinct(ofCustomKinds))) {
+			if w := all[ref]; w != nil {
+				w.ReplicaSets = own
+			}
 		}
 	}
-	if len(pods) == 0 {
-		return found
-	}
-	for _, h := range podsIn(ctx, from, namespaces) {
-		owner := h.Last().Workload(h.Name)
-		w := state.Ref{Kind: owner.Kind, Namespace: h.Namespace, Name: owner.Name}
-		if own, isCounted := pods[w]; isCounted {
-			pods[w] = append(own, h.Last())
+	arePodsCurrent := visitPods(ctx, from, distinct(namespaces), func(h *state.History) {
+		o := h.Last()
+		owner := o.Workload(h.Name)
+		w := all[state.Ref{Kind: owner.Kind, Namespace: h.Namespace, Name: owner.Name}]
+		if w != nil && o.Deleting == 0 && !o.Pod.Finished() {
+			w.Pods = append(w.Pods, o)
 		}
-	}
-	for w, own := range pods {
-		if readiness := health.OfPods(own); readiness != nil {
-			found[w] = readiness
+	})
+	found := map[state.Ref]*health.Readiness{}
+	for ref, w := range all {
+		if arePodsCurrent {
+			found[ref] = w.Readiness()
+		} else if w.Controller != nil {
+			found[ref] = health.OfWorkload(w.Kind, w.Controller)
 		}
 	}
 	return found
 }
 
-// podsIn returns the existing pods of some namespaces, which may be listed repeatedly.
-func podsIn(ctx context.Context, from Objects, namespaces []string) (pods []state.History) {
-	namespaces = slices.Compact(slices.Sorted(slices.Values(namespaces)))
+func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+
+// ReplicaSets groups the ReplicaSets by [health.OwnerOfReplicaSet]. Like [OfKind], it returns none if they may be outdated.
+func ReplicaSets(ctx context.Context, from Objects, namespace string, where *model.Selector) map[state.Ref][]*state.History {
+	all := map[state.Ref][]*state.History{}
+	isCurrent := visitKind(ctx, from, state.KindReplicaSet, namespace, where, func(h *state.History) {
+		if owner, ok := health.OwnerOfReplicaSet(h); ok {
+			all[owner] = append(all[owner], h)
+		}
+	})
+	if !isCurrent {
+		return nil
+	}
+	return all
+}
+
+// visitPods is like [visitKind] for the pods of some namespaces.
+func visitPods(ctx context.Context, from Objects, namespaces []string, visit func(*state.History)) bool {
 	if len(namespaces) > maxLookups {
-		return OfKind(ctx, from, state.KindPod, "", model.Select().And(model.NamespaceLabel, namespaces))
+		return visitKind(ctx, from, state.KindPod, "", model.Select().And(model.NamespaceLabel, namespaces), visit)
 	}
 	for _, namespace := range namespaces {
-		pods = append(pods, OfKind(ctx, from, state.KindPod, namespace, nil)...)
+		if !visitKind(ctx, from, state.KindPod, namespace, nil, visit) {
+			return false
+		}
 	}
-	return pods
+	return true
 }
 
 // OfKind returns the existing objects of a kind. It returns none if their states may be outdated, or if the caller
 // may not read them, so that the response omits their health. where may be nil.
 func OfKind(ctx context.Context, from Objects, kind state.Kind, namespace string, where *model.Selector) (all []state.History) {
-	now := time.Now().Unix()
-	f := state.Filter{Period: period.Period{From: now, To: now + 1}, Kinds: []state.Kind{kind}, Namespace: namespace, Where: where}
-	unwatched, err := from.Current(ctx, f, func(log state.Log) {
-		for _, h := range log.Histories {
-			if h.Kind == kind && h.Ended() == 0 {
-				all = append(all, h)
-			}
-		}
-	})
-	if err != nil || len(unwatched) > 0 {
+	if !visitKind(ctx, from, kind, namespace, where, func(h *state.History) { all = append(all, *h) }) {
 		return nil
 	}
 	return all
+}
+
+// visitKind visits the existing objects of a kind. It reports whether their states are current, and the caller may read them.
+func visitKind(ctx context.Context, from Objects, kind state.Kind, namespace string, where *model.Selector, visit func(*state.History)) bool {
+	now := time.Now().Unix()
+	f := state.Filter{Period: period.Period{From: now, To: now + 1}, Kinds: []state.Kind{kind}, Namespace: namespace, Where: where}
+	unwatched, err := from.Current(ctx, f, func(log state.Log) {
+		for i := range log.Histories {
+			if h := &log.Histories[i]; h.Kind == kind && h.Ended() == 0 {
+				visit(h)
+			}
+		}
+	})
+	return err == nil && len(unwatched) == 0
 }
 
 func withoutUID(ref state.Ref) state.Ref {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/report/current"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -48,10 +49,14 @@ func (s *Source) Select(ctx context.Context, q apiv1.HealthRequest) (*apiv1.Heal
 	if err != nil {
 		return nil, coverage.Coverage{}, err
 	}
+	others := owners{
+		replicaSets: current.ReplicaSets(ctx, s.Fleet, q.Namespace, nil),
+		cronJobs:    current.OfKind(ctx, s.Fleet, state.KindCronJob, q.Namespace, nil),
+	}
 	var list *apiv1.HealthList
 	request := apiv1.ProblemRequest{Namespace: q.Namespace, Timeout: q.Timeout, Selection: problems.Selection{Workload: q.Workload}}
 	unchecked, covered, err := s.Facts.WorkloadFacts(ctx, request, func(f *problems.Facts, covered *coverage.Coverage) {
-		list = s.worstOf(newInventory(f, covered, rollouts.last), q)
+		list = s.worstOf(newInventory(f, covered, rollouts.last, others), q)
 	})
 	if err != nil {
 		return nil, coverage.Coverage{}, err
@@ -98,12 +103,19 @@ func (s *Source) worstOf(all *inventory, q apiv1.HealthRequest) *apiv1.HealthLis
 			if w.Readiness.Lacks() {
 				list.Unready++
 			}
+			if w.Impending {
+				list.Impending++
+			}
 		}
 		list.Workloads = append(list.Workloads, w)
 	}
 	sortWorstFirst(list.Workloads)
 	list.Total = len(list.Workloads)
 	list.Workloads = slices.Clone(list.Workloads[:min(list.Total, q.Limit)])
+	for i := range list.Workloads { // The order does not depend on versions, so only the listed workloads need them.
+		w := &list.Workloads[i]
+		w.Version = all.workloads[w.Ref()].Version()
+	}
 	return list
 }
 

@@ -19,6 +19,8 @@ import (
 type cluster struct {
 	facts     problems.Facts
 	unwatched []coverage.Absence
+	// owners has the ReplicaSets and the CronJobs.
+	owners []state.History
 	// errors has the share of failed requests of the suspects.
 	errors map[string]float64
 }
@@ -35,7 +37,7 @@ func (c *cluster) WorkloadFacts(_ context.Context, _ apiv1.ProblemRequest, use f
 }
 
 func (c *cluster) Current(_ context.Context, _ state.Filter, visit func(state.Log)) ([]coverage.Absence, error) {
-	visit(state.Log{Watched: period.Set{{From: 1, To: c.facts.Now}}, Histories: c.facts.Workloads})
+	visit(state.Log{Watched: period.Set{{From: 1, To: c.facts.Now}}, Histories: slices.Concat(c.facts.Workloads, c.owners)})
 	return c.unwatched, nil
 }
 
@@ -60,6 +62,14 @@ func (c *cluster) deploy(name string, ready float64, rollouts ...int64) {
 		h.Versions = append(h.Versions, state.Version{At: c.facts.Now - age, Object: &state.Object{Resource: r}})
 	}
 	c.facts.Workloads = append(c.facts.Workloads, h)
+}
+
+// serve adds a Deployment of two pods, and its ready pods.
+func (c *cluster) serve(name string, ready int) {
+	c.deploy(name, float64(ready))
+	for range ready {
+		c.run(state.KindDeployment, name, 9000)
+	}
 }
 
 // run adds a ready pod of some age, in seconds.
@@ -96,13 +106,13 @@ func namesOf(list *apiv1.HealthList) (names []string) {
 
 func TestWorstComeFirst(t *testing.T) {
 	c := newCluster()
-	c.deploy("a-fine", 2)
+	c.serve("a-fine", 2)
 	c.errors["a-fine"] = 0.001
 	c.run("Rollout", "b-restarted-long-ago", 90000).Containers = []state.ContainerStatus{{Name: "app", Restarts: 1, Last: &state.Termination{Finished: c.facts.Now - 7200}}}
 	c.run("Rollout", "c-restarted", 9000).Containers = []state.ContainerStatus{{Name: "app", Restarts: 1, Last: &state.Termination{Finished: c.facts.Now - 60}}}
-	c.deploy("d-errors", 2)
+	c.serve("d-errors", 2)
 	c.errors["d-errors"] = 0.05
-	c.deploy("e-unready", 1)
+	c.serve("e-unready", 1)
 	c.facts.Alerts = []problems.Firing{{Name: "Lag", Object: state.Ref{Kind: state.KindDeployment, Namespace: "shop", Name: "f-warning"}}}
 	c.crash(c.run(state.KindDeployment, "g-critical", 9000))
 	c.run(state.KindJob, "finished", 9000).Phase = "Succeeded"
@@ -125,8 +135,10 @@ func TestUnwatchedStatesAreUnknown(t *testing.T) {
 	c.run("Rollout", "web", 9000)
 	c.run("Rollout", "web", 60)
 	c.deploy("web2", 2, 600)
+	c.run(state.KindDeployment, "web2", 60)
+	c.run(state.KindDeployment, "web2", 60)
 	all := c.list(t, apiv1.HealthRequest{Limit: 2}).Workloads
-	if w := all[0]; w.Readiness.String() != "2 of 2 ready" || *w.Restarts != 0 || w.Images[0] != "app:60" || all[1].LastRollout == 0 {
+	if w := all[0]; w.Readiness.String() != "2 ready" || *w.Restarts != 0 || w.Images[0] != "app:60" || all[1].LastRollout == 0 {
 		t.Errorf("got %+v", all)
 	}
 	c.unwatched = []coverage.Absence{{Kind: string(state.KindPod)}}
@@ -179,10 +191,41 @@ func TestUndoNeedsEvidence(t *testing.T) {
 
 func TestUnreadyWorkloadsAreCounted(t *testing.T) {
 	c := newCluster()
-	c.deploy("whole", 2)
-	c.deploy("half", 1)
+	c.serve("whole", 2)
+	c.serve("half", 1)
+	c.deploy("stale", 2)
 	list, _, err := (&Source{Facts: c, Fleet: c}).Select(t.Context(), apiv1.HealthRequest{Limit: 1, Timeout: time.Minute})
-	if err != nil || list.Unready != 1 {
-		t.Errorf("got %+v and %v, want one unready workload", list, err)
+	if err != nil || list.Unready != 2 || list.Impending != 1 {
+		t.Errorf("got %+v and %v, want two unready workloads, of which one will be a problem", list, err)
+	}
+}
+
+func TestStatusCountsWhilePodsAreUnwatched(t *testing.T) {
+	c := newCluster()
+	c.deploy("web", 2)
+	c.unwatched = []coverage.Absence{{Kind: string(state.KindPod)}}
+	if w := c.list(t, apiv1.HealthRequest{Limit: 1}).Workloads[0]; w.Readiness.String() != "2 of 2 ready" || w.Impending {
+		t.Errorf("got %+v", w)
+	}
+}
+
+func TestOwnersWithoutPodsHaveRows(t *testing.T) {
+	c := newCluster()
+	add := func(kind state.Kind, name, metric string, value float64, owners ...state.Owner) {
+		o := &state.Object{Owners: owners, Resource: &state.Resource{Samples: []state.Sample{{Metric: metric, Value: value}}}}
+		c.owners = append(c.owners, state.History{Ref: state.Ref{Kind: kind, Namespace: "shop", Name: name}, Versions: []state.Version{{At: 1, Object: o}}})
+	}
+	const replicas = "kube_replicaset_spec_replicas"
+	add(state.KindReplicaSet, "web-1", replicas, 5, state.Owner{Kind: "Rollout", Name: "web"})
+	add(state.KindReplicaSet, "idle-1", replicas, 0, state.Owner{Kind: "Rollout", Name: "idle"})
+	add(state.KindReplicaSet, "gone-1", replicas, 1, state.Owner{Kind: state.KindDeployment, Name: "gone"})
+	add(state.KindCronJob, "backup", "kube_cronjob_next_schedule_time", 7)
+	add(state.KindCronJob, "paused", "kube_cronjob_spec_suspend", 1)
+	list := c.list(t, apiv1.HealthRequest{Limit: 9})
+	if got := namesOf(list); !slices.Equal(got, []string{"web", "backup", "paused"}) {
+		t.Fatalf("got %q", got)
+	}
+	if all := list.Workloads; all[0].Readiness.String() != "0 of 5 ready" || all[1].Schedule.NextRun != 7 || !all[2].Schedule.Suspended {
+		t.Errorf("got %+v", all)
 	}
 }

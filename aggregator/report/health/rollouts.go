@@ -84,7 +84,7 @@ func (all *inventory) isToBlame(w state.Ref, rollout health.Rollout) bool {
 		return true
 	}
 	isOld := func(pod *state.Object) bool { return pod.Created < rollout.At-controllerLag }
-	isUnfinished := slices.ContainsFunc(own.pods, isOld)
+	isUnfinished := slices.ContainsFunc(own.Pods, isOld)
 	isNew := all.facts.Now-rollout.At <= newRollout
 	return slices.ContainsFunc(own.problems, func(p problems.Problem) bool {
 		switch p.Type {

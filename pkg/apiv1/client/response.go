@@ -51,9 +51,10 @@ type Response struct {
 	NoPods    bool
 	Alerting  *problems.Alerting
 
-	// Health, Critical, Warning, Unready and RolloutsSince are those of [apiv1.HealthList].
+	// Health, Critical, Warning, Unready, Impending and RolloutsSince are those of [apiv1.HealthList].
 	Health                     []apiv1.WorkloadHealth
 	Critical, Warning, Unready int
+	Impending                  int
 	RolloutsSince              int64
 
 	// Total counts the items, events, volumes or problems before the limit was applied.

@@ -287,8 +287,9 @@
 - title: Readiness
   about: The ready pods of a workload. A single pod counts as a workload with one desired pod.
   fields:
-    ready: The number of ready pods. It may exceed `desired` during a rollout.
-    desired: The number of pods that a Deployment, StatefulSet or DaemonSet should have. For other kinds, it is the number of existing pods.
+    ready: The number of ready pods. It may exceed `desired` during a rollout. While pods are not watched, it is what their controller reports.
+    desired: The number of pods that a Deployment, StatefulSet or DaemonSet should have, or that the ReplicaSets of another kind want. With `desiredUnknown`, it is the number of existing pods.
+    desiredUnknown: True if no object states how many pods the workload should have.
 
 - title: Autoscaler
   about: A HorizontalPodAutoscaler.
@@ -453,28 +454,52 @@
     critical: How many of those have a critical problem.
     warning: How many have only warnings.
     unready: How many lack ready pods, but have no problem.
+    impending: How many of the unready workloads have `impending`.
     rolloutsSince: The time from which rollouts are known.
     unchecked: The types of problems that could not be checked in full.
     trafficWarnings: What the figures in `traffic` lack. `coverage` and `partial` do not concern them.
 
 - title: WorkloadHealth
-  about: A workload that has a controller, an active pod or a problem. An unknown field is absent.
+  about: A CronJob, or a workload that has a controller, an active pod, a ReplicaSet that wants pods, or a problem. An unknown field is absent.
   fields:
     namespace: The namespace of the workload.
     kind: Its kind.
     name: Its name.
     problems: The problems of the workload, and of its pods, claims and autoscalers, worst first. Only `/api/v1/problem` has all starts and messages.
     readiness: Its ready and desired pods. Jobs have none.
+    impending: True if it has no problem yet, but will have one unless a pod becomes ready.
+    schedule: The runs of a CronJob.
     pods: The number of pods that have not finished and are not being deleted.
     restarts: The restarts of these pods' containers since their creation, as in `kubectl get pods`.
     lastRestart: The time of the last of them.
     images: The images of the pod template, or else of the newest pod.
+    version: What its pods run. It is absent without pods.
     lastRollout: When the template of a Deployment, StatefulSet or DaemonSet last changed, if that was after `rolloutsSince`.
     undo: The command that reverts that rollout, if it has probably caused a problem.
     autoscalers: The autoscalers that target it.
     traffic: Its requests in the last 5 minutes. The figures are up to about a minute old.
     trafficUnread: True if it may report requests, which were not read because of `cached`, the timeout, an error or `trafficOutage`.
     trafficOutage: Names the targets that have served its metrics of requests, and are down. `traffic` is then absent, or lacks their requests.
+
+- title: Schedule
+  about: The runs of a CronJob.
+  fields:
+    suspended: True if the CronJob is suspended.
+    lastSuccess: When a Job last succeeded.
+    nextRun: When the next Job is due, unless the CronJob is suspended. It is in the past if that Job has not started.
+
+- title: Version
+  about: What the pods of a workload run.
+  fields:
+    image: The image of the main container. During an update, it is from the pods that are not updated.
+    update: The rollout that has not reached all pods, if there is one. It may be blocked or paused.
+
+- title: Update
+  about: A rollout that has not reached all pods.
+  fields:
+    image: The new image. It is absent if it is unknown, or has the version that the old pods run.
+    updated: The number of updated pods, whether or not they are ready.
+    pods: The number of existing pods.
 
 - title: Problems
   about: What is wrong now.

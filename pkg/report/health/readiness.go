@@ -16,13 +16,24 @@ type Readiness struct {
 	// Ready may exceed Desired during a rollout.
 	Ready   int `json:"ready"`
 	Desired int `json:"desired"`
+	// DesiredUnknown is set if no object states the desired pods. Desired then counts the existing pods.
+	DesiredUnknown bool `json:"desiredUnknown,omitempty"`
 }
 
 // Lacks reports whether fewer pods are ready than desired. r may be nil.
 func (r *Readiness) Lacks() bool { return r != nil && r.Ready < r.Desired }
 
-// String returns a phrase such as "0 of 2 ready".
-func (r *Readiness) String() string { return fmt.Sprintf("%d of %d ready", r.Ready, r.Desired) }
+// String returns a phrase such as "0 of 2 ready" or, without a desired number, "2 ready, 1 not ready".
+func (r *Readiness) String() string {
+	switch {
+	case !r.DesiredUnknown:
+		return fmt.Sprintf("%d of %d ready", r.Ready, r.Desired)
+	case r.Lacks():
+		return fmt.Sprintf("%d ready, %d not ready", r.Ready, r.Desired-r.Ready)
+	default:
+		return fmt.Sprintf("%d ready", r.Ready)
+	}
+}
 
 // metrics names the samples of a kind of workload. existing includes the additional pods of a rollout.
 type metrics struct{ desired, ready, existing, generation string }

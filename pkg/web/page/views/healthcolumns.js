@@ -3,7 +3,7 @@
 import { now } from '../api.js';
 import { h } from '../dom.js';
 import { errorRatio, latency, measuredAt, perSecond, unbroken } from '../figures.js';
-import { autoscalerState, readyTone, versionOf } from '../health.js';
+import { autoscalerState, lacksPods, lastSuccessText, nextRunText, readyTone, runningVersion } from '../health.js';
 import { problemLabel } from '../problems.js';
 import { moment } from '../units.js';
 
@@ -35,8 +35,7 @@ export function healthColumns(page, rows, { isOfNamespace, isReading }) {
       title: 'Ready',
       number: true,
       value: ({ readiness }) => readiness && 1 - (readiness.desired ? readiness.ready / readiness.desired : 1),
-      cell: ({ readiness }) =>
-        readiness ? h('span', { class: readyTone(readiness) }, `${readiness.ready} of ${readiness.desired}`) : '–',
+      cell: readyCell,
     },
     ...trafficColumns(isReading),
     { key: 'restarts', title: 'Restarts', number: true, value: row => row.restarts, cell: restartsCell },
@@ -118,6 +117,22 @@ function problemCell({ problems = [] }) {
   );
 }
 
+/**
+ * @param {WorkloadHealth} row
+ * @returns {Child} the ready pods or, for a CronJob, its runs
+ */
+function readyCell({ readiness, schedule }) {
+  if (schedule) return [lastSuccessText(schedule), h('small', { class: 'below' }, nextRunText(schedule))];
+  if (!readiness) return '–';
+  const { ready, desired, desiredUnknown } = readiness;
+  const tone = readyTone(readiness);
+  if (!desiredUnknown) return h('span', { class: tone }, `${ready} of ${desired}`);
+  return [
+    h('span', { class: tone }, `${ready} ready`),
+    lacksPods(readiness) && h('small', { class: 'below' }, `${desired - ready} not ready`),
+  ];
+}
+
 /** @param {WorkloadHealth} row */
 function restartsCell({ restarts, lastRestart = 0 }) {
   if (restarts === undefined) return h('span', { class: 'soft' }, 'unknown');
@@ -128,9 +143,12 @@ function restartsCell({ restarts, lastRestart = 0 }) {
 }
 
 /** @param {WorkloadHealth} row */
-function rolloutCell({ lastRollout, images = [] }) {
-  const version = images.length > 0 && h('small', { class: 'below bound', title: images[0] }, versionOf(images[0]));
-  return [lastRollout ? moment(lastRollout) : '–', version];
+function rolloutCell(row) {
+  const version = runningVersion(row);
+  return [
+    row.lastRollout ? moment(row.lastRollout) : '–',
+    version && h('small', { class: 'below bound', title: version.title }, version.text),
+  ];
 }
 
 /** @param {WorkloadHealth} row */
@@ -167,5 +185,12 @@ export const healthCSV = {
     autoscalerMin: row => row.autoscalers?.[0].minReplicas,
     autoscalerMax: row => row.autoscalers?.[0].maxReplicas,
     autoscalerTrouble: row => row.autoscalers?.[0].trouble,
+    desiredUnknown: row => Boolean(row.readiness?.desiredUnknown),
+    runningImage: row => row.version?.image,
+    nextImage: row => row.version?.update?.image,
+    updatedPods: row => row.version?.update?.updated,
+    suspended: row => row.schedule && Boolean(row.schedule.suspended),
+    lastSuccess: row => row.schedule?.lastSuccess,
+    nextRun: row => row.schedule?.nextRun,
   },
 };

@@ -3,7 +3,7 @@
 import { ownFailure } from '../api.js';
 import { copyable } from '../commands.js';
 import { h, replace } from '../dom.js';
-import { autoscalerState, readyText, readyTone, versionOf } from '../health.js';
+import { autoscalerState, lastSuccessText, nextRunText, readyText, readyTone, runningVersion } from '../health.js';
 import { count, moment } from '../units.js';
 
 /** @typedef {import('../health.js').Autoscaler} Autoscaler */
@@ -50,14 +50,23 @@ export class WorkloadState {
  * @param {WorkloadHealth} workload
  * @returns {Child}
  */
-function facts({ readiness, pods, images = [], lastRollout, autoscalers = [], restarts }) {
+function facts(workload) {
+  const { readiness, pods, schedule, lastRollout, autoscalers = [], restarts } = workload;
   /** @param {...Child} content */
   const item = (...content) => h('li', {}, content);
   const size = pods === undefined ? 'The pods are unknown' : count(pods, 'pod');
-  const version = images.length > 0 && h('b', { title: images.join('\n') }, versionOf(images[0]));
+  const version = runningVersion(workload);
+  const since = workload.version?.update ? '. The rollout began at' : ', since';
+  const runs = schedule ? [lastSuccessText(schedule), nextRunText(schedule)] : [];
   return [
     item(h('b', { class: readyTone(readiness) }, readyText(readiness) || size)),
-    version && item('Version ', version, lastRollout ? `, since ${moment(lastRollout)}` : ''),
+    runs.map(text => text && item(text)),
+    version &&
+      item(
+        'Version ',
+        h('b', { title: version.title }, version.text),
+        lastRollout ? `${since} ${moment(lastRollout)}` : '',
+      ),
     autoscalers.map(one => item('Autoscaler ', h('b', { class: one.trouble && 'warm' }, autoscalerState(one)))),
     restarts ? item(h('b', {}, count(restarts, 'restart'))) : '',
   ];

@@ -1,0 +1,132 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A Workload holds the current objects of a workload. Its methods judge by the pods, because a controller's status may be stale.
+type Workload struct {
+	Kind state.Kind
+	// Controller is nil unless the kind is among [Kinds], and is watched.
+	Controller *state.Object
+	// Pods omits the pods that have finished or are being deleted.
+	Pods []*state.Object
+	// ReplicaSets holds the ReplicaSets for which [OwnerOfReplicaSet] returns the workload.
+	ReplicaSets []*state.History
+}
+
+// OwnerOfReplicaSet returns the workload whose desired pods a ReplicaSet states: its custom owner, or else the ReplicaSet
+// itself. It reports false if the ReplicaSet wants no pod, or belongs to a Deployment.
+func OwnerOfReplicaSet(h *state.History) (state.Ref, bool) {
+	o := h.Last()
+	owner := state.Owner{Kind: h.Kind, Name: h.Name}
+	if len(o.Owners) > 0 {
+		owner = o.Owners[0]
+	}
+	counts := IsCountedByPods(owner.Kind) && o.Deleting == 0 && desiredBy(h) > 0
+	return state.Ref{Kind: owner.Kind, Namespace: h.Namespace, Name: owner.Name}, counts
+}
+
+func desiredBy(replicaSet *state.History) int {
+	return int(replicaSet.Last().Resource.Value("kube_replicaset_spec_replicas"))
+}
+
+// Readiness returns the ready and the desired pods, or nil if they are unknown. Jobs and CronJobs have none.
+func (w *Workload) Readiness() *Readiness {
+	if IsCountedByPods(w.Kind) {
+		return w.readinessWithoutStatus()
+	}
+	if w.Controller == nil {
+		return nil
+	}
+	r := OfWorkload(w.Kind, w.Controller)
+	if r == nil {
+		return nil
+	}
+	var ready, unknown int
+	for _, o := range w.Pods {
+		if pod := OfPod(o); pod != nil {
+			ready += pod.Ready
+		} else {
+			unknown++
+		}
+	}
+	r.Ready = min(max(r.Ready, ready), ready+unknown) // The status decides only about pods that report no readiness.
+	return r
+}
+
+func (w *Workload) readinessWithoutStatus() *Readiness {
+	r := OfPods(w.Pods)
+	if !w.isOfReplicaSets() {
+		if r != nil {
+			r.DesiredUnknown = w.Kind != state.KindPod
+		}
+		return r
+	}
+	if r == nil && len(w.Pods) > 0 {
+		return nil
+	}
+	var sum Readiness
+	if r != nil {
+		sum.Ready = r.Ready
+	}
+	for _, h := range w.ReplicaSets {
+		sum.Desired += desiredBy(h)
+	}
+	return &sum
+}
+
+// isOfReplicaSets reports whether known ReplicaSets state all pods that the workload should have.
+func (w *Workload) isOfReplicaSets() bool {
+	return len(w.ReplicaSets) > 0 && all(w.Pods, func(pod *state.Object) bool { return replicaSetOf(pod) != "" })
+}
+
+// replicaSetOf returns the name of a pod's ReplicaSet, or "".
+func replicaSetOf(pod *state.Object) string {
+	if len(pod.Owners) == 0 || pod.Owners[0].Kind != state.KindReplicaSet {
+		return ""
+	}
+	return pod.Owners[0].Name
+}
+
+// IsOutageImpending reports whether the workload has no ready pod, and will be reported as down unless that changes.
+func (w *Workload) IsOutageImpending() bool {
+	r := w.Readiness()
+	if !r.Lacks() || r.Ready > 0 {
+		return false
+	}
+	if len(w.Pods) > 0 && all(w.Pods, mayWaitForever) {
+		return false
+	}
+	if w.Controller != nil {
+		return w.Controller.Deleting == 0
+	}
+	runsForever := func(pod *state.Object) bool { return pod.Pod.Spec.RestartPolicy == "Always" }
+	return w.Kind != state.KindPod && slices.ContainsFunc(w.Pods, runsForever)
+}
+
+// mayWaitForever reports whether a pod has no node because it is a placeholder, or because a scheduling gate holds it.
+func mayWaitForever(pod *state.Object) bool {
+	isGated := state.ConditionOf(pod.Pod.Conditions, "PodScheduled").Reason == "SchedulingGated"
+	return pod.Pod.Node == "" && (pod.Pod.Spec.LowPriority || isGated)
+}
+
+// A Schedule is the state of a CronJob. Its times are in Unix seconds, or 0.
+type Schedule struct {
+	Suspended   bool  `json:"suspended,omitempty"`
+	LastSuccess int64 `json:"lastSuccess,omitempty"`
+	// NextRun is in the past if that run has not started.
+	NextRun int64 `json:"nextRun,omitempty"`
+}
+
+// ScheduleOf returns the state of a CronJob.
+func ScheduleOf(cronJob *state.Object) *Schedule {
+	r := cronJob.Resource
+	return &Schedule{
+		Suspended:   r.Value("kube_cronjob_spec_suspend") == 1,
+		LastSuccess: int64(r.Value("kube_cronjob_status_last_successful_time")),
+		NextRun:     int64(r.Value("kube_cronjob_next_schedule_time")),
+	}
+}

@@ -28,15 +28,21 @@ func testHealth(b *tab, s *story) {
 
 	visit(b, s.replacing(`"critical":3,`, `"critical":3,"unready":2,`)+"/#/health")
 	b.shows("#verdict", "2 more lack ready pods")
+	b.shows("#health", "nightly-report", "Succeeded")
 	await(b, `document.querySelector("#health td[data-empty]").textContent`, "–")
 
+	visit(b, s.replacing(`"version":{`, `"version":{"update":{"image":"app:v9","updated":0,"pods":3},`)+"/#/health")
+	b.shows(firstRow, "→ v9, 0")
+	visit(b, s.replacing(`"readiness":{`, `"readiness":{"desiredUnknown":true,`)+"/#/health")
+	b.shows(firstRow, "0 ready", "1 not ready")
+
 	// A table with only the first workloads filters all of them.
-	u = visit(b, s.replacing(`"total":20,`, `"total":2000,`)+"/#/health")
+	u = visit(b, s.replacing(`"total":21,`, `"total":2000,`)+"/#/health")
 	defer b.open("about:blank")
-	b.shows("#health", "The table has the first 20 of 2,000 workloads")
+	b.shows("#health", "The table has the first 21 of 2,000 workloads")
 	u.enter("#health input", "kafka")
 	await(b, `performance.getEntriesByType("resource").some(({name}) => name.includes("q=kafka"))`, true)
-	await(b, text("#health")+`.includes("the first 20")`, false)
+	await(b, text("#health")+`.includes("the first 21")`, false)
 	b.shows(firstRow, "kafka", "1 of 1")
 
 	u = visit(b, s.page+"/#/health/media")

@@ -122,7 +122,14 @@ function problemCell({ problems = [] }) {
  * @returns {Child} the ready pods or, for a CronJob, its runs
  */
 function readyCell({ readiness, schedule }) {
-  if (schedule) return [lastSuccessText(schedule), h('small', { class: 'below' }, nextRunText(schedule))];
+  if (schedule) {
+    return h(
+      'span',
+      { class: 'runs' },
+      lastSuccessText(schedule),
+      h('small', { class: 'below' }, nextRunText(schedule)),
+    );
+  }
   if (!readiness) return '–';
   const { ready, desired, desiredUnknown } = readiness;
   const tone = readyTone(readiness);

@@ -56,7 +56,7 @@ function facts(workload) {
   const item = (...content) => h('li', {}, content);
   const size = pods === undefined ? 'The pods are unknown' : count(pods, 'pod');
   const version = runningVersion(workload);
-  const since = workload.version?.update ? '. The rollout began at' : ', since';
+  const since = workload.version?.update ? '. Last rollout:' : ', since';
   const runs = schedule ? [lastSuccessText(schedule), nextRunText(schedule)] : [];
   return [
     item(h('b', { class: readyTone(readiness) }, readyText(readiness) || size)),

@@ -1,20 +1,14 @@
 package alert
 
-import (
-	"slices"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
-)
+import "github.com/rollcall-metrics/rollcall/aggregator/promql"
 
 // prospectOf returns the prospect of a rule with some lacks.
 func (m *Manager) prospectOf(j job, lacks []promql.Lack) Prospect {
 	onlyUnwatched := true
 	onlyHidden := true
 	for _, l := range lacks {
-		onlyUnwatched = onlyUnwatched && m.isUnwatched(l)
-		onlyHidden = onlyHidden && reach.IsHidden(l, j.group.Namespace)
+		onlyUnwatched = onlyUnwatched && l.Unwatched
+		onlyHidden = onlyHidden && l.Hidden
 	}
 	switch {
 	case onlyUnwatched:
@@ -23,15 +17,4 @@ func (m *Manager) prospectOf(j job, lacks []promql.Lack) Prospect {
 		return NeedsSeries
 	}
 	return NeedsChange
-}
-
-// isUnwatched reports whether the reason of a lack is that a kind is not watched.
-func (m *Manager) isUnwatched(l promql.Lack) bool {
-	if m.env.Objects == nil {
-		return false
-	}
-	return slices.ContainsFunc(state.Kinds(), func(kind state.Kind) bool {
-		err := m.env.Objects.Unrecorded(kind)
-		return err != nil && err.Error() == l.Why
-	})
 }

@@ -37,8 +37,8 @@ const (
 	replayTimeout = 30 * time.Second
 )
 
-// BeforeHistory returns the warning of a replayed rule that reaches before the history, which begins at a time in Unix seconds.
-func BeforeHistory(since int64) string {
+// beforeHistory returns the warning of a replayed rule that reaches before the history, which begins at a time in Unix seconds.
+func beforeHistory(since int64) string {
 	begins := time.Unix(since, 0).UTC().Format(time.RFC3339)
 	return "the rule reaches before the history, which begins at " + begins + "; earlier data may be missing"
 }
@@ -60,7 +60,7 @@ type Replayed struct {
 	Missing []string
 	// Warnings describe the data that the history lacks, the selectors that can never match, and the limits that were reached.
 	Warnings []string
-	// KnownSince is when the history begins, in Unix seconds, if the rule reaches before it. Warnings then has [BeforeHistory].
+	// KnownSince is when the history begins, in Unix seconds, if the rule reaches before it. Warnings then has [beforeHistory].
 	KnownSince int64
 	// Alerts holds the alerts that fired, sorted by labels.
 	Alerts []ReplayedAlert
@@ -247,7 +247,7 @@ func (r *replay) warn(text string) {
 func (r *replay) warnOf(result *promql.Result) {
 	if since := result.Coverage.KnownSince; since != 0 && r.result.KnownSince == 0 {
 		r.result.KnownSince = since
-		r.warn(BeforeHistory(since))
+		r.warn(beforeHistory(since))
 	}
 	warnings, _ := promql.Texts(result.Warnings, r.rule.Expr)
 	for _, w := range warnings {

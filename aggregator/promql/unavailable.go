@@ -50,7 +50,8 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 			name = (&parser.VectorSelector{Name: v.Name, LabelMatchers: target}).String()
 			why = reach.WhyNoJob
 		}
-		if lack := (Lack{Name: name, Why: why}); why != "" && ctx.Err() == nil && !slices.Contains(lacks, lack) {
+		lack := Lack{Name: name, Why: why, Unwatched: m.Count() > 0}
+		if why != "" && ctx.Err() == nil && !slices.Contains(lacks, lack) {
 			lacks = append(lacks, lack)
 		}
 	})

@@ -76,9 +76,9 @@ func (c *checker) addIdleFilters(v *parser.VectorSelector) {
 		switch {
 		case !isNegative(m):
 		case namesPort(m):
-			c.add(Lack{"the filter " + m.String(), whyNoPort})
+			c.add(Lack{Name: "the filter " + m.String(), Why: whyNoPort})
 		case isContainerMetric(v) && isCadvisorIdentity(m.Name) && !namesNoWorkload(m):
-			c.add(Lack{"the filter " + m.String(), whyNoIdentity})
+			c.add(Lack{Name: "the filter " + m.String(), Why: whyNoIdentity})
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (c *checker) grouped(ctx context.Context, x *parser.AggregateExpr, input ou
 	}
 	for _, label := range x.Grouping {
 		if isCadvisorIdentity(label) && contains(x.Expr, selectsContainers) && !c.canVary(ctx, x.Expr, label) {
-			c.add(Lack{"groups by " + label, whyNoIdentity})
+			c.add(Lack{Name: "groups by " + label, Why: whyNoIdentity})
 			return misleading
 		}
 	}
@@ -111,7 +111,7 @@ func (c *checker) operand(ctx context.Context, x *parser.BinaryExpr, side, other
 		return result
 	}
 	if c.canVary(ctx, other, model.PodLabel) && !c.canVary(ctx, side, model.PodLabel) {
-		c.add(Lack{"up of pods", whyNoUp})
+		c.add(Lack{Name: "up of pods", Why: whyNoUp})
 		return empty
 	}
 	return result

@@ -16,7 +16,11 @@ import (
 )
 
 // A Lack names series that a query needs and cannot get, with the reason and any remedy.
-type Lack struct{ Name, Why string }
+type Lack struct {
+	Name, Why string
+	// Unwatched is set if the kind of the series is not watched, and Hidden if the lack is due to [Scope.Hidden].
+	Unwatched, Hidden bool
+}
 
 // A Scope describes what a rule may read.
 type Scope struct {

@@ -46,12 +46,12 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 		return varying
 	case len(rules) > 0 && c.mayMatchRecorded(ms):
 		if m := c.firstUnrecorded(ctx, rules, ms); m != nil {
-			c.add(Lack{describe(v, m), "the results of its recording rules have no such label or value; change the matcher, or set the label in those rules"})
+			c.add(Lack{Name: describe(v, m), Why: "the results of its recording rules have no such label or value; change the matcher, or set the label in those rules"})
 			return empty
 		}
 		rules = c.visibleRules(ctx, rules)
 		if len(rules) == 0 {
-			c.add(Lack{describe(v), fmt.Sprintf(whyOfCluster, c.scope.Namespace)})
+			c.add(Lack{Name: describe(v), Why: fmt.Sprintf(whyOfCluster, c.scope.Namespace)})
 			return empty
 		}
 		return c.rules(ctx, rules)
@@ -101,10 +101,10 @@ func (c *checker) scraped(v *parser.VectorSelector) outcome {
 		c.add(lack)
 		return empty
 	case whyUnsupplied != "":
-		c.add(Lack{describe(v), whyUnsupplied})
+		c.add(Lack{Name: describe(v), Why: whyUnsupplied})
 		return empty
 	case c.scope.Hidden != nil && c.scope.Hidden(ms):
-		c.add(Lack{describe(v, ms.Only(TargetLabels()...)...), fmt.Sprintf(whyHidden, namespace)})
+		c.add(Lack{Name: describe(v, ms.Only(TargetLabels()...)...), Why: fmt.Sprintf(whyHidden, namespace), Hidden: true})
 		return empty
 	case recording.IsRuleName(v.Name) && len(c.scope.Recordings.Matching(ms.Only(model.NameLabel))) > 0:
 		c.add(c.recordedLack(v))
@@ -122,9 +122,6 @@ const whyHidden = "the rules of the namespace %[1]s see only its own series, and
 	"list them in scrape.shared, move the rule to one of alerts.trustedNamespaces, " +
 	"or select namespace=%[1]q, which a trusted exporter's series have with honorLabels"
 
-// IsHidden reports whether a lack of a namespace's rule is due to [Scope.Hidden].
-func IsHidden(l Lack, namespace string) bool { return l.Why == fmt.Sprintf(whyHidden, namespace) }
-
 // mayMatchRecorded reports whether the matchers admit a namespace that a recorded series can have.
 func (c *checker) mayMatchRecorded(ms model.Matchers) bool {
 	return c.scope.Namespace == "" || ms.Match(model.NamespaceLabel, c.scope.Namespace) || ms.Match(model.NamespaceLabel, "")
@@ -134,7 +131,7 @@ func (c *checker) recordedLack(v *parser.VectorSelector) Lack {
 	if !c.mayMatchRecorded(v.LabelMatchers) {
 		return c.untrustedLack(v)
 	}
-	return Lack{describe(v, v.LabelMatchers...), "its recording rules set other values of these labels"}
+	return Lack{Name: describe(v, v.LabelMatchers...), Why: "its recording rules set other values of these labels"}
 }
 
 // metrics returns the outcome of a selector of Rollcall's own metrics.
@@ -146,23 +143,23 @@ func (c *checker) metrics(ctx context.Context, v *parser.VectorSelector) outcome
 	needsContainerID := len(found.Supplied) == 0 && !ms.Match(idLabel, "") && ms.Match(idLabel, "/kubepods/pod")
 	switch {
 	case found.Count() == 0 && resolve(ctx, target).Count() == 0:
-		c.add(Lack{describe(v, target...), WhyNoJob})
+		c.add(Lack{Name: describe(v, target...), Why: WhyNoJob})
 		return misleading // Like an unknown metric, an unknown job stops a rule in any position.
 	case found.Count() == 0:
 		m := firstImpossible(ctx, ms)
-		c.add(Lack{describe(v, m), whyImpossible(ctx, v, m.Name)})
+		c.add(Lack{Name: describe(v, m), Why: whyImpossible(ctx, v, m.Name)})
 		return empty
 	case isHidden && needsContainerID:
-		c.add(Lack{describe(v, ms.Only(idLabel)...), whyNoID})
+		c.add(Lack{Name: describe(v, ms.Only(idLabel)...), Why: whyNoID})
 		return empty
 	case isHidden:
 		c.add(c.untrustedLack(v))
 		return empty
 	case len(found.Supplied) == 0 && !c.isServed(ms):
-		c.add(Lack{describe(v, ms.Only(model.NamespaceLabel)...), "the aggregator does not serve this namespace; see --namespaces"})
+		c.add(Lack{Name: describe(v, ms.Only(model.NamespaceLabel)...), Why: "the aggregator does not serve this namespace; see --namespaces"})
 		return empty
 	case needsContainerID:
-		c.add(Lack{"per-container series of " + describe(v, ms.Only(idLabel)...), whyNoID})
+		c.add(Lack{Name: "per-container series of " + describe(v, ms.Only(idLabel)...), Why: whyNoID})
 	}
 	if len(found.Supplied) == 0 {
 		c.addIdleFilters(v)
@@ -184,7 +181,7 @@ func (c *checker) isServed(ms model.Matchers) bool {
 func (c *checker) untrustedLack(v *parser.VectorSelector) Lack {
 	const why = "the rules of the namespace %s see only its own series; add it to alerts.trustedNamespaces"
 	placing := model.Matchers(v.LabelMatchers).Only(model.NamespaceLabel, idLabel)
-	return Lack{describe(v, placing...), fmt.Sprintf(why, c.scope.Namespace)}
+	return Lack{Name: describe(v, placing...), Why: fmt.Sprintf(why, c.scope.Namespace)}
 }
 
 // resolve returns the metrics that can have matching series, whether or not their source is on.

@@ -35,7 +35,7 @@ type Objects interface {
 	Unrecorded(kind state.Kind) error
 }
 
-// Causes explains the built-in alerts about monitors, rules and requests. Their reasons are no labels, so that an alert lasts
+// Causes explains the built-in alerts about monitors, rules, requests and what runs. Their reasons are no labels, so that an alert lasts
 // while its reason changes.
 type Causes interface {
 	// Cause returns the cause of an alert with some labels. It is zero for other alerts.
@@ -50,6 +50,9 @@ type Cause struct {
 	Since int64
 	// Undecided is set if the object has not been checked yet. The alert then keeps its state.
 	Undecided bool
+	// Confirmed is set if the fault had lasted long enough when its object was last watched. Missing data then casts no
+	// doubt on the alert.
+	Confirmed bool
 }
 
 // causeOf returns the cause of an alert of a group.

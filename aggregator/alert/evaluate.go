@@ -222,6 +222,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	j.failedRules = j.failedRules.next(j.at, result.Result.FailedRules)
 	h.failedRules = j.failedRules
 	h.ownLabels = j.rule.Labels
+	h.isBuiltin = j.group.Source == rule.FromBuiltin
 	j.outage.update(j.at, &h.holes)
 	h.outage = j.outage
 	j.absent.update(j.at, h.targets)
@@ -232,7 +233,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 	doubtful := map[*entry]bool{}
 	maps.DeleteFunc(found, func(key string, f *entry) bool {
-		doubt := !j.reportsEvents() && h.doubtful(f)
+		doubt := !j.reportsEvents() && h.doubtful(f) && !m.causeOf(j.group, f).Confirmed
 		if e := j.alerts[key]; e != nil {
 			doubtful[e] = doubt
 		}

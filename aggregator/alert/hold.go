@@ -44,6 +44,8 @@ type holes struct {
 	resumed map[string]bool
 	// kinds lists the kinds that were recently not watched, and the journal's metrics that were unknown.
 	kinds []string
+	// lacksKindNow is set if that still holds for one of them at the time of the query.
+	lacksKindNow bool
 	// targets holds the targets whose recent scrapes are absent.
 	targets     map[coverage.Target]bool
 	failedRules failedRules
@@ -81,8 +83,11 @@ func holesOf(c *coverage.Coverage, t time.Time) holes {
 		case u.To <= since:
 		case u.Node != "" || u.Kind == "":
 			h.nodes[u.Node] = true
-		case !slices.Contains(h.kinds, u.Kind):
-			h.kinds = append(h.kinds, u.Kind)
+		default:
+			h.lacksKindNow = h.lacksKindNow || u.To >= t.Unix()
+			if !slices.Contains(h.kinds, u.Kind) {
+				h.kinds = append(h.kinds, u.Kind)
+			}
 		}
 	}
 	return h
@@ -141,6 +146,8 @@ type holdPolicy struct {
 	needs  *needs
 	// ownLabels are those that the rule sets. They say nothing about the series of an alert.
 	ownLabels map[string]string
+	// isBuiltin is set for a built-in rule. Its exceptions read only the present, so a hole that has ended cannot start an alert.
+	isBuiltin bool
 	// scraped is set if the rule may read scraped series, whose labels node and instance can have any meaning.
 	scraped bool
 	// pods maps pods to their nodes, and to "" if they are known to have none or not to exist.
@@ -204,12 +211,14 @@ func (h *holdPolicy) doubtful(e *entry) bool {
 		return true
 	case !h.needs.misledByHoles():
 		return false
-	case len(h.kinds) > 0, h.doubtfulForTarget(e):
+	case h.lacksKindNow, len(h.kinds) > 0 && !h.isBuiltin, h.doubtfulForTarget(e):
 		return true
 	case h.failedRules.beganAfter(e.Namespace(), h.at.Add(-maxHold)):
 		return true // The limit keeps a namespace from suppressing the alert.
 	case known: // A rule that reads up is meant to report missing nodes.
 		return node != "" && h.nodes[node] && !h.needs.up
+	case h.isBuiltin && h.needs.up && !h.scraped:
+		return false
 	}
 	return h.widespread() && h.at.Sub(h.outage.began) < maxHold
 }

@@ -59,9 +59,9 @@ func (w *workloads) explain(e *entry) (explained problems.Explanation, ok bool) 
 			return explained, true
 		}
 		explained.Since = outage.Since
-		_, o, exists := w.objects.Current(workload.Kind, workload.Namespace, workload.Name)
+		h, exists := w.objects.History(workload.Kind, workload.Namespace, workload.Name)
 		if exists && outage.Ongoing && w.objects.Unrecorded(state.KindPod) == nil {
-			explained.Text = problems.ExplainOutage(o, w.podsOf(workload), w.node)
+			explained.Text = problems.ExplainOutage(h.Last(), w.podsOf(workload), w.node)
 		}
 		return explained, true
 	case problems.AutoscalerFailingAlert:

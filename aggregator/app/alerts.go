@@ -73,14 +73,15 @@ func (w *wiring) wireAlerts() error {
 	leaks := new(growth.LeakSearch)
 	finder := new(unusable.Finder)
 	companions := []alert.Companion{leaks, w.searches}
-	causes := []alert.Causes{finder}
+	causes := []alert.Causes{finder, w.running}
+	cfg.PromQL.Journal.Add(w.running.Supply)
 	if w.requests != nil {
 		companions = append(companions, w.requests.Failures)
 		causes = append(causes, w.requests)
 		cfg.PromQL.Journal.Add(w.requests.Supply)
 	}
 	manager := alert.New(cfg.Alerts, alert.Env{
-		Rules: rules, Evaluator: w.evaluator, Objects: w.recorder, Store: w.kube.AlertStates, Notifiers: []alert.Notifier{notifier},
+		Rules: rules, Evaluator: w.evaluator, Objects: w.running.Objects(), Store: w.kube.AlertStates, Notifiers: []alert.Notifier{notifier},
 		Recorder: history.NewWriter(w.recorder, silences), Companions: companions, Causes: causes, APIServerDown: w.plane.isDown,
 		Silences: silences,
 		Ready:    w.canQuery, TookOver: w.changes.handover.TookOver, Delay: alertDelaySlots * cfg.Resolution,

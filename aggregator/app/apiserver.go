@@ -40,7 +40,7 @@ func (a *Aggregator) newControlPlane(kube Connection, peers aggregatorClient) co
 		all := a.members.gossip.snapshot().ByRole(identity.Aggregator)
 		return slices.DeleteFunc(all, func(m roster.Member) bool { return m.Name == a.name || m.PeerPort == 0 })
 	}
-	monitor := apiserver.NewMonitor(apiserver.Config{Check: kube.CheckAPIServer, Peers: others, Get: peers.get}, a.log)
+	monitor := apiserver.NewMonitor(apiserver.Config{Check: kube.CheckAPIServer, Write: kube.CheckWrite, Peers: others, Get: peers.get}, a.log)
 	return controlPlane{aggregator: a.name, monitor: monitor, watches: kube.FailingWatches}
 }
 

@@ -100,6 +100,8 @@ type Connection struct {
 	// it, and returns the resources that cannot be watched, each with the time since which that is so.
 	CheckAPIServer func(context.Context) error
 	FailingWatches func() map[string]time.Time
+	// CheckWrite is as [apiserver.Config.Write]. An aggregator that is standalone does not call it.
+	CheckWrite func(context.Context) error
 	// Authority installs certificates in Env.Identity. It is required if Config.Authority is set.
 	Authority Authority
 	// Services constructs the cluster's servers once the query path exists. It opens files and

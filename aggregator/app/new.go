@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/problem"
 	"github.com/rollcall-metrics/rollcall/aggregator/requests"
+	"github.com/rollcall-metrics/rollcall/aggregator/running"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/delivery"
 	targethistory "github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
@@ -102,6 +103,7 @@ type wiring struct {
 	forecast *forecast.Forecast
 
 	requests *requests.Checks // nil if scraping is off
+	running  *running.Monitor
 	searches *problem.Search
 	alerting alerting
 	replays  alerts.ReplayLimit // shared by all ports

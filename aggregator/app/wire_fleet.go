@@ -63,9 +63,12 @@ func (w *wiring) wireMembership(context.Context) (err error) {
 		return err
 	}
 	w.peers = aggregatorClient{w.identity, cfg.Agents.Dial}
+	if w.cfg.Standalone { // A trial changes nothing in the cluster.
+		w.kube.CheckWrite = nil
+	}
 	w.plane = w.newControlPlane(w.kube, w.peers)
 	if w.plane.monitor != nil {
-		w.run(w.plane.monitor.Run)
+		w.run(w.plane.monitor.Run, w.plane.monitor.RunWrites)
 	}
 	return nil
 }

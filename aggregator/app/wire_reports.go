@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/report/workload"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/workload/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/requests"
+	"github.com/rollcall-metrics/rollcall/aggregator/running"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
@@ -33,6 +34,12 @@ func (w *wiring) wireChecks(context.Context) error {
 		})
 		w.run(w.requests.Failures.Run, w.requests.Rollouts.Run)
 	}
+	var server running.APIServer
+	if w.plane.monitor != nil {
+		server = w.plane.monitor
+	}
+	w.running = running.NewMonitor(w.recorder, server, w.log)
+	w.run(w.running.Run)
 	w.searches = &problem.Search{Batch: w.evaluator.Batch}
 	return w.wireAlerts()
 }
@@ -46,7 +53,7 @@ func (w *wiring) reports(source *fleet.Scoped) http.Handler {
 	growing := &growth.Source{Policy: source.Policy(), Evaluator: evaluator, Search: w.alerting.leaks}
 	problems := &problem.Source{
 		Fleet: source, Search: w.searches, Leaks: growing, Alerts: w.alerts(source), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
-		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts,
+		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts, Running: w.running.Findings,
 		Onsets: &onset.Source{Policy: source.Policy(), Evaluator: evaluator, Logs: source},
 	}
 	workloadHealth := &health.Source{Facts: problems, Fleet: source}
@@ -91,6 +98,6 @@ func (w *wiring) requestInputs(source *fleet.Scoped) requests.Inputs {
 // alerts returns the rules and alerts for the fleet of a port.
 func (w *wiring) alerts(source *fleet.Scoped) *alerts.Source {
 	s := w.alerting.source(w.cfg.Alerts, source.Policy(), w.evaluator.WithFleet(source), &w.replays, w.inventory.Oldest)
-	s.Recoveries = &problem.Recoveries{Fleet: source, Timeout: w.cfg.Timeout, APIServer: w.plane.facts}
+	s.Recoveries = &problem.Recoveries{Fleet: source, Timeout: w.cfg.Timeout, APIServer: w.plane.facts, Running: w.running.Findings}
 	return s
 }

@@ -81,12 +81,12 @@ func TestDirection(t *testing.T) {
 
 // layers lists the folders of the aggregator, from the lowest to the highest.
 var layers = [][]string{
-	{"expression", "hardware", "sharedstate", "silence"},
+	{"expression", "hardware", "schedule", "sharedstate", "silence"},
 	{"changelog", "copies", "direct", "scrape", "serving"},
 	{"fleet"},
 	{"kube", "promql"},
 	{"alert", "pki", "sink"},
-	{"requests"},
+	{"requests", "running"},
 	{"report"},
 	{"api", "check"},
 	{"app"},

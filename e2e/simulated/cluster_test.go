@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"sync/atomic"
 
 	"github.com/spf13/pflag"
 	core "k8s.io/api/core/v1"
@@ -100,31 +99,46 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, PodLocations: running, Authority: readyAuthority{},
 		CheckAPIServer: func(ctx context.Context) error { return watcher.CheckServer(ctx, client.CoreV1()) }, FailingWatches: watches.Failing,
-		Register: configMap{&f.register, &f.apiDown}, Services: services, Discovery: found, Serving: index,
-		AlertStates:   mortalStore{configMap{&f.alertStates, &f.apiDown}, a.killed},
-		Notifications: mortalStore{configMap{&f.notifications, &f.apiDown}, a.killed},
-		Export:        mortalStore{configMap{&f.exported, &f.apiDown}, a.killed},
+		CheckWrite: func(context.Context) error { return f.writeError() },
+		Register:   configMap{&f.register, f}, Services: services, Discovery: found, Serving: index,
+		AlertStates:   mortalStore{configMap{&f.alertStates, f}, a.killed},
+		Notifications: mortalStore{configMap{&f.notifications, f}, a.killed},
+		Export:        mortalStore{configMap{&f.exported, f}, a.killed},
 	}, nil
 }
 
-// A configMap is a store that fails while the API server is down.
+// A configMap is a store that fails while the API server does.
 type configMap struct {
 	sharedstate.Store
-	down *atomic.Bool
+	fleet *fleet
 }
 
-var errAPIDown = errors.New("the API server is down")
+var (
+	errAPIDown  = errors.New("the API server is down")
+	errEtcdFull = errors.New("etcdserver: mvcc: database space exceeded")
+)
+
+// writeError returns the error of any write to the API server.
+func (f *fleet) writeError() error {
+	switch {
+	case f.apiDown.Load():
+		return errAPIDown
+	case f.etcdFull.Load():
+		return errEtcdFull
+	}
+	return nil
+}
 
 func (c configMap) Load(ctx context.Context) ([]byte, string, error) {
-	if c.down.Load() {
+	if c.fleet.apiDown.Load() {
 		return nil, "", errAPIDown
 	}
 	return c.Store.Load(ctx)
 }
 
 func (c configMap) Save(ctx context.Context, content []byte, version string) error {
-	if c.down.Load() {
-		return errAPIDown
+	if err := c.fleet.writeError(); err != nil {
+		return err
 	}
 	return c.Store.Save(ctx, content, version)
 }

@@ -70,8 +70,8 @@ type fleet struct {
 	// exported is the ConfigMap with the position of the export. store is nil unless the fleet sends by remote write.
 	exported sharedstate.Memory
 	store    *remoteStore
-	// apiDown is set while the API server is down.
-	apiDown atomic.Bool
+	// apiDown is set while the API server is down, and etcdFull while it refuses writes.
+	apiDown, etcdFull atomic.Bool
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.

@@ -69,7 +69,7 @@ func (s *stage) setUp() {
 	s.serveReceivers()
 	s.serveTargets()
 	// The API server has a kind from its first object on.
-	for _, o := range []kubemodel.Object{&apps.Deployment{}, &apps.StatefulSet{}, &apps.DaemonSet{}, &batch.CronJob{}} {
+	for _, o := range []kubemodel.Object{&apps.Deployment{}, &apps.StatefulSet{}, &apps.DaemonSet{}, &apps.ReplicaSet{}, &batch.CronJob{}, &batch.Job{}, &core.Event{}} {
 		s.Set(o)
 		s.Remove(o)
 	}
@@ -166,6 +166,7 @@ func (s *stage) step() {
 	if down := s.story.Cluster.Stopped[kubemodel.APIServer]; down != s.apiDown.Load() {
 		s.setAPIDown(down)
 	}
+	s.etcdFull.Store(s.story.Cluster.Stopped[kubemodel.Storage])
 	for _, n := range s.story.Cluster.Nodes {
 		s.followNode(n)
 	}

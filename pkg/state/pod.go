@@ -39,8 +39,11 @@ type PodSpec struct {
 	HostNetwork   bool   `json:"hostNetwork,omitempty"`
 	PriorityClass string `json:"priorityClass,omitempty"`
 	// LowPriority is set if the pod's priority is negative, as that of placeholders is. Releases up to 0.6 drop this field.
-	LowPriority   bool   `json:"lowPriority,omitempty"`
-	RestartPolicy string `json:"restartPolicy,omitempty"`
+	LowPriority bool `json:"lowPriority,omitempty"`
+	// CustomScheduling is set if the pod may rightly wait without a reason: it has another scheduler than the default one, or
+	// claims devices. Releases up to 0.6 drop this field.
+	CustomScheduling bool   `json:"customScheduling,omitempty"`
+	RestartPolicy    string `json:"restartPolicy,omitempty"`
 	// QOS is the quality of service class: Guaranteed, Burstable or BestEffort.
 	QOS    string  `json:"qos,omitempty"`
 	Claims []Claim `json:"claims,omitempty"`

@@ -162,7 +162,7 @@ groups:
 - name: workloads
   rules:
   # The alert stays pending until the package health finds the outage overdue, so starts and rollouts need no exception here.
-  # The window bridges the moments in which a failing pod is ready.
+  # The window bridges the moments in which a failing pod is ready. The package running supplies rollcall_workload_down.
   - alert: WorkloadDown
     expr: |
       group by (namespace, workload_kind, workload) (
@@ -181,15 +181,28 @@ groups:
           and on (namespace, daemonset) kube_daemonset_status_desired_number_scheduled > 0
           unless on (namespace, daemonset) kube_daemonset_deletion_timestamp,
           "workload", "$1", "daemonset", "(.+)"), "workload_kind", "DaemonSet", "", "")
+        or rollcall_workload_down == 1
       )
+      unless rollcall_workload_down == 0
     for: 2m
     keep_firing_for: 1m
     labels: {severity: critical}
     annotations:
-      summary: No pod of a Deployment, StatefulSet or DaemonSet is ready, although some should be.
+      summary: No pod of a workload is ready, although some should be.
       description: No pod of {{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} is ready.
       action: Read the workload's events for failed probes or pods that cannot be created, and check its nodes. If a rollout preceded this, undo it.
       link: &workload /workload/{{ $labels.namespace }}/{{ $labels.workload_kind }}/{{ $labels.workload }}
+
+  # The package running finds the series of rollcall_check_failing once their faults have lasted, and adds their causes to the descriptions.
+  - alert: PodsRefused
+    expr: max by (namespace, workload_kind, workload) (rollcall_check_failing{check="pods_refused"})
+    keep_firing_for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: The API server has refused the new pods of a workload for 4 minutes.
+      description: "{{ $labels.workload_kind }} {{ $labels.namespace }}/{{ $labels.workload }} cannot create its pods."
+      action: Read the workload's events. Correct its template, or the quota or policy that refuses the pods.
+      link: *workload
 
   - alert: DeploymentRolloutStuck
     expr: |
@@ -352,6 +365,16 @@ groups:
       action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, when you suspend the CronJob, or 3 hours after the Job is deleted.
       link: /workload/{{ $labels.namespace }}/CronJob/{{ $labels.cronjob }}
 
+  - alert: CronJobOverdue
+    expr: max by (namespace, workload_kind, workload) (rollcall_check_failing{check="cronjob_overdue"})
+    keep_firing_for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: The Job of a CronJob hangs, has no pod, or was not created.
+      description: CronJob {{ $labels.namespace }}/{{ $labels.workload }} is overdue.
+      action: Read the events of the CronJob and of its Job, and delete a Job that hangs. If a run may take this long, set its activeDeadlineSeconds.
+      link: *workload
+
   # The window bridges the moments in which a failing autoscaler works, and adds a minute to "for".
   # ScalingActive is also false while the workload is scaled to zero.
   - alert: AutoscalerFailing
@@ -442,6 +465,16 @@ groups:
       description: Node {{ $labels.node }} is not ready.
       action: Look at its last minutes, and check the machine, its network and its kubelet. If it will not return, delete the Node.
       link: &node /node/{{ $labels.node }}
+
+  - alert: NodeFlapping
+    expr: max by (node) (rollcall_check_failing{check="node_flapping"})
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A node keeps failing and recovering.
+      description: Node {{ $labels.node }} keeps failing and recovering.
+      action: Check its kubelet, its container runtime, its memory and its network. Drain it until it is repaired.
+      link: *node
 
   - alert: NodeUnderPressure
     expr: |
@@ -713,6 +746,46 @@ groups:
       summary: The API server is down or unreachable.
       description: No aggregator is known to reach the API server. If it is down, pods cannot be scheduled or scaled. Rollcall no longer sees changes of pods and nodes, and soon no usage, so most other alerts can neither start nor end.
       action: Check the API server, etcd and the network to them. kubectl needs the API server, so open Rollcall from a node, as Troubleshooting describes.
+      link: /
+
+  - alert: APIServerFlapping
+    expr: max(rollcall_check_failing{check="api_server_flapping"})
+    keep_firing_for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: The API server keeps failing and recovering.
+      description: The control plane is unstable.
+      action: Check whether the API server or etcd keeps restarting, for example for lack of memory.
+      link: /
+
+  - alert: APIServerRefusesWrites
+    expr: max(rollcall_check_failing{check="writes_refused"})
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The API server is ready, but refuses writes.
+      description: The control plane cannot store changes.
+      action: Check the space and the alarms of etcd. If the error names an admission webhook, repair or remove that.
+      link: /
+
+  - alert: ControllersStalled
+    expr: max(rollcall_check_failing{check="controllers_stalled"})
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The controllers of Kubernetes are not acting.
+      description: The statuses of workloads have not followed their objects or pods for 4 minutes.
+      action: Check that kube-controller-manager runs and has a leader. In a managed cluster, contact the provider.
+      link: /
+
+  - alert: SchedulerStalled
+    expr: max(rollcall_check_failing{check="scheduler_stalled"})
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The scheduler is not acting.
+      description: No pod has been scheduled for 4 minutes, although some are waiting.
+      action: Check that kube-scheduler runs and has a leader. In a managed cluster, contact the provider.
       link: /
 
   - alert: RollcallAggregatorCutOff

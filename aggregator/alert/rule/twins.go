@@ -31,6 +31,7 @@ func Twins() []Twin {
 		{"KubePersistentVolumeInodesFillingUp", []string{"VolumeRunningOutOfInodes", "VolumeAlmostOutOfInodes"}},
 		{"KubeNodeNotReady", []string{"NodeNotReady"}},
 		{"KubeletInstanceUnreachable", []string{"NodeNotReady", "RollcallNodesMissing"}},
+		{"KubeNodeReadinessFlapping", []string{"NodeFlapping"}},
 		{"KubeNodePressure", []string{"NodeUnderPressure"}},
 		{"NodeCPUHighUsage", []string{"NodeCPUSaturated"}},
 		{"NodeMemoryHighUtilization", []string{"NodeMemorySaturated"}},

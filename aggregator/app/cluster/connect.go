@@ -102,6 +102,8 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware.SourceFunc(conn.nodes.States), conn.nodes.Allocatable
 		result.Register = configmap.New(kube.CoreV1().ConfigMaps(c.namespace))
+		probe := &configmap.Probe{ConfigMaps: kube.CoreV1().ConfigMaps(c.namespace)}
+		result.CheckWrite = probe.Write
 		result.Nodes, result.Listed = conn.nodes.Placement(), conn.nodes.Listed
 		result.NodesChanged = conn.nodes.Changed
 		if c.agentless.on {

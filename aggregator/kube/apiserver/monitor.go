@@ -2,6 +2,7 @@
 //
 // Watches cannot show that in time. They stay open while the API server has lost etcd, and they retry slowly after it has
 // returned. A [Monitor] therefore sends a request of its own. If that fails, it queries the other aggregators' monitors.
+// It also checks that the API server accepts writes.
 package apiserver
 
 import (
@@ -31,10 +32,13 @@ const (
 	minSuccesses = 3
 )
 
-// A Config holds the collaborators of a [Monitor]. All are required.
+// A Config holds the collaborators of a [Monitor].
 type Config struct {
 	// Check returns an error if the API server does not respond, or is not ready.
 	Check func(context.Context) error
+	// Write, if not nil, returns an error if the API server does not store a change. That wraps [sharedstate.ErrNoStore]
+	// if the aggregator may not write.
+	Write func(context.Context) error
 	// Peers returns the other aggregators, and Get sends a request to one of them.
 	Peers func() []roster.Member
 	Get   func(ctx context.Context, to roster.Member, path string) (*http.Response, error)
@@ -60,6 +64,9 @@ type Monitor struct {
 	recovered atomic.Pointer[time.Time]
 	// succeeded is set if the last check has succeeded.
 	succeeded atomic.Bool
+	outages   atomic.Int64
+	// writes is nil until a write has been checked.
+	writes atomic.Pointer[Writes]
 }
 
 // NewMonitor returns a monitor, which sends no request until [Monitor.Run].
@@ -75,6 +82,9 @@ func (m *Monitor) Outage() *Outage {
 
 // Reaches reports whether the last check has succeeded. m must not be nil.
 func (m *Monitor) Reaches() bool { return m.succeeded.Load() }
+
+// Outages returns how many outages have begun so far, except those in which only this aggregator was cut off. m must not be nil.
+func (m *Monitor) Outages() int64 { return m.outages.Load() }
 
 // HadOutageWithin reports whether there is an outage, or one has ended within some time.
 func (m *Monitor) HadOutageWithin(d time.Duration) bool {
@@ -128,6 +138,9 @@ func (m *Monitor) check(ctx context.Context) error {
 
 func (m *Monitor) setOutage(o *Outage) {
 	before := m.outage.Swap(o)
+	if before == nil && !o.CutOff {
+		m.outages.Add(1)
+	}
 	if before == nil || before.CutOff != o.CutOff {
 		m.log.Warn("the API server is unreachable", "err", o.Err, "other_aggregators_reach_it", o.CutOff)
 	}

@@ -46,6 +46,8 @@ func (c *converter) spec(p *corev1.Pod) *state.PodSpec {
 		RestartPolicy: c.str(string(p.Spec.RestartPolicy)), QOS: c.str(string(p.Status.QOSClass)), Overhead: c.amounts(p.Spec.Overhead),
 	}
 	s.LowPriority = p.Spec.Priority != nil && *p.Spec.Priority < 0
+	hasOwnScheduler := p.Spec.SchedulerName != "" && p.Spec.SchedulerName != corev1.DefaultSchedulerName
+	s.CustomScheduling = hasOwnScheduler || len(p.Spec.ResourceClaims) > 0
 	for i := range p.Spec.InitContainers {
 		container, role := &p.Spec.InitContainers[i], state.Init
 		if container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways {

@@ -87,6 +87,7 @@ func TestConvertPod(t *testing.T) {
 		Spec: corev1.PodSpec{
 			NodeName:       "n1",
 			Priority:       new(int32(-10)),
+			SchedulerName:  "volcano",
 			InitContainers: []corev1.Container{{Name: "migrate"}, {Name: "proxy", RestartPolicy: new(corev1.ContainerRestartPolicyAlways)}},
 			Containers:     []corev1.Container{{Name: "app", Image: "app:1"}},
 			Volumes: []corev1.Volume{
@@ -115,7 +116,7 @@ func TestConvertPod(t *testing.T) {
 			Spec: &state.PodSpec{
 				Containers: []state.Container{{Name: "migrate", Role: state.Init}, {Name: "proxy", Role: state.Sidecar}, {Name: "app", Image: "app:1"}},
 				Claims:     []state.Claim{{Volume: "data", Name: "data-0", ReadOnly: true}, {Volume: "scratch", Ephemeral: true}}, QOS: "BestEffort",
-				LowPriority: true,
+				LowPriority: true, CustomScheduling: true,
 			},
 			Conditions: []state.Condition{{Type: "PodScheduled", Status: "True"}, {Type: "Ready", Status: "False", Since: 50}},
 			Containers: []state.ContainerStatus{

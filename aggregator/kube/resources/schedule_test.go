@@ -30,7 +30,7 @@ func TestNextSchedule(t *testing.T) {
 		"an unknown zone":            {schedule: "@daily", zone: "Mars/Olympus"},
 		"only a zone":                {schedule: "TZ=UTC"},
 		"empty":                      {},
-		"too long":                   {schedule: strings.Repeat("1,", maxSchedule) + "1 * * * *"},
+		"too long":                   {schedule: strings.Repeat("1,", 1024) + "1 * * * *"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &batchv1.CronJob{Spec: batchv1.CronJobSpec{Schedule: tt.schedule, Suspend: &tt.suspended}}

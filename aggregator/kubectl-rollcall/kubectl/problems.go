@@ -117,7 +117,7 @@ func (r *problemReport) check(least problems.Severity) error {
 // neverCritical lists the types whose problems are only warnings.
 var neverCritical = []problems.Type{
 	problems.BadRollout, problems.OOMKill, problems.Pending, problems.AutoscalerFailing, problems.AutoscalerAtMaximum, problems.NearMemoryLimit,
-	problems.MemoryLeak, problems.Throttled, problems.NodeHot, problems.Retention,
+	problems.MemoryLeak, problems.Throttled, problems.NodeHot, problems.Retention, problems.NodeFlapping, problems.PodsRefused, problems.CronJobOverdue,
 }
 
 // hasUnchecked reports whether a check that can find a problem of at least a severity is incomplete. Throttling does not

@@ -24,6 +24,7 @@ const (
 	APIServerDown        = "rollcall_apiserver_down"
 	CertificateDeadline  = "rollcall_certificate_deadline_timestamp_seconds"
 	CertificateUnusable  = "rollcall_certificate_unusable"
+	CheckFailing         = "rollcall_check_failing"
 	CutOff               = "rollcall_aggregator_cut_off"
 	ExportDelay          = "rollcall_export_delay_seconds"
 	HistoryLost          = "rollcall_history_lost_seconds"
@@ -37,6 +38,7 @@ const (
 	RulesNotEvaluated    = "rollcall_rules_not_evaluated"
 	SinkFailing          = "rollcall_sink_failing"
 	WatchFailing         = "rollcall_watch_failing"
+	WorkloadDown         = "rollcall_workload_down"
 )
 
 // Help has the description of each of these metrics. Callers must not modify it.
@@ -46,6 +48,7 @@ var Help = map[string]string{
 	APIServerDown:        "1 while no aggregator can reach the API server, or while that is not ready, otherwise 0.",
 	CertificateDeadline:  "When clients of the authenticated port will stop accepting its certificate, in Unix seconds, if that is at most a month away.",
 	CertificateUnusable:  "1 while the user's own certificate for the authenticated port is missing or invalid, otherwise 0.",
+	CheckFailing:         "1 for each failure of the control plane, flapping node, workload whose pods are refused, and overdue CronJob.",
 	CutOff:               "1 while this aggregator cannot reach the API server, although another one can.",
 	ExportDelay:          "Age of the last minute that the export has delivered to the store of remote write, in seconds, rounded down to minutes.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
@@ -59,12 +62,14 @@ var Help = map[string]string{
 	RulesNotEvaluated:    "Rules of a PrometheusRule or a file that are not evaluated, because they need series that they cannot get.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
 	WatchFailing:         "1 for each resource that cannot be listed or watched, although the API server is reachable.",
+	WorkloadDown:         "For a workload whose status is absent or outdated, 1 if it has no ready pod. 0 if it has one, although its status says otherwise.",
 }
 
 // The labels of these metrics.
 const (
 	AggregatorLabel  = "aggregator"
 	CertificateLabel = "certificate"
+	CheckLabel       = "check"
 	KindLabel        = "kind"
 	LimitLabel       = "limit"
 	NameLabel        = "name"
@@ -82,6 +87,8 @@ func HasLabel(metric, label string) bool {
 		return true
 	case CertificateDeadline:
 		return label == CertificateLabel
+	case CheckFailing:
+		return label == CheckLabel || label == NodeLabel || HasLabel(WorkloadDown, label)
 	case CutOff:
 		return label == AggregatorLabel
 	case WatchFailing:
@@ -92,7 +99,7 @@ func HasLabel(metric, label string) bool {
 		return slices.Contains([]string{NamespaceLabel, KindLabel, NameLabel}, label)
 	case NotificationsFailing:
 		return label == ReceiverLabel
-	case RequestsFailing, RolloutRegressed:
+	case RequestsFailing, RolloutRegressed, WorkloadDown:
 		return slices.Contains([]string{NamespaceLabel, problems.WorkloadKindLabel, problems.WorkloadLabel}, label)
 	case RetentionNeed:
 		return label == LimitLabel

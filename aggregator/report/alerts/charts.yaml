@@ -33,6 +33,7 @@ WorkloadDown:
       or label_replace(kube_statefulset_status_replicas_ready{$object}, "pods", "ready", "", "")
       or label_replace(kube_daemonset_status_desired_number_scheduled{$object}, "pods", "desired", "", "")
       or label_replace(kube_daemonset_status_number_ready{$object}, "pods", "ready", "", "")
+      or label_replace(0 * (rollcall_workload_down{$object} == 1), "pods", "ready", "", "")
     )
 DeploymentRolloutStuck: &deployment
   title: Pods of the Deployment
@@ -250,3 +251,26 @@ WorkloadRolloutRegressed:
   title: Time in which the rollout was a problem
   workloadLabels: [workload_kind, workload]
   query: max by (workload) (rollcall_workload_rollout_regressed{$object})
+PodsRefused:
+  title: Time in which the pods were refused
+  workloadLabels: [workload_kind, workload]
+  query: max by (workload) (rollcall_check_failing{check="pods_refused", $object})
+CronJobOverdue:
+  title: Time in which the CronJob was overdue
+  workloadLabels: [workload_kind, workload]
+  query: max by (workload) (rollcall_check_failing{check="cronjob_overdue", $object})
+NodeFlapping:
+  title: Readiness of the node
+  query: max by (node) (kube_node_status_condition{condition="Ready", status="true", $object})
+APIServerFlapping:
+  title: Time in which the API server was down
+  query: max(rollcall_apiserver_down)
+APIServerRefusesWrites:
+  title: Time in which writes were refused
+  query: max(rollcall_check_failing{check="writes_refused"})
+ControllersStalled:
+  title: Time in which the controllers did not act
+  query: max(rollcall_check_failing{check="controllers_stalled"})
+SchedulerStalled:
+  title: Time in which the scheduler did not act
+  query: max(rollcall_check_failing{check="scheduler_stalled"})

@@ -11,6 +11,7 @@
 //	scope.go        the caller's rights, and the nodes that a request depends on
 //	states.go       pods, nodes, the API server, the forecast of the retention, and alerts; alerting
 //	workloads.go    workloads and autoscalers
+//	running.go      the findings of aggregator/running: the control plane, flapping, refused pods and overdue CronJobs
 //	newest.go       the newest samples of nodes and containers
 //	agents.go       past OOM kills, and the wait for the search
 //	search.go       the periodic search for full volumes (volumes.go) and throttling (throttling.go)

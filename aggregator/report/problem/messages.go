@@ -16,17 +16,14 @@ type topic struct {
 	reason    string
 }
 
-// failedCreate is the reason of a controller's event about a pod that the API server has refused.
-const failedCreate = "FailedCreate"
-
 // topicOfProblem returns the events that may explain a problem, and whether there are any.
 func topicOfProblem(p *problems.Problem) (topic, bool) {
 	object := state.Owner{Kind: p.Kind, Name: p.Name}
 	switch p.Type {
 	case problems.Pending:
 		return topic{p.Namespace, object, "FailedScheduling"}, p.Node == ""
-	case problems.NoReadyPod:
-		return topic{p.Namespace, object, failedCreate}, true
+	case problems.NoReadyPod, problems.PodsRefused, problems.CronJobOverdue:
+		return topic{p.Namespace, object, problems.FailedCreate}, true
 	case problems.AutoscalerFailing:
 		reason := p.Reason
 		if reason == "FailedUpdateScale" { // The event of any other failure has the reason of its condition.
@@ -39,7 +36,7 @@ func topicOfProblem(p *problems.Problem) (topic, bool) {
 }
 
 func topicOfEvent(e *state.Event) topic {
-	if e.Reason == failedCreate { // A Deployment's pods are created by its ReplicaSets.
+	if e.Reason == problems.FailedCreate { // A Deployment's pods are created by its ReplicaSets.
 		return topic{e.Object.Namespace, e.Workload, e.Reason}
 	}
 	return topic{e.Object.Namespace, state.Owner{Kind: e.Object.Kind, Name: e.Object.Name}, e.Reason}

@@ -88,6 +88,7 @@ func (r *run) readNodes() {
 		r.skip("the allocatable resources of "+obs.Count(unknown, "node")+" are unknown", problems.NodeHot)
 	}
 	r.facts.Missing = slices.Clone(covered.Missing)
+	r.facts.MissingIsKnown = true
 	r.cover(covered)
 }
 

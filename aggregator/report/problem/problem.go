@@ -15,7 +15,7 @@ import (
 
 // The checks by the facts that they need.
 var (
-	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeMissing, problems.NodeHot, problems.Retention}
+	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeFlapping, problems.NodeMissing, problems.NodeHot, problems.Retention}
 	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit, problems.MemoryLeak}
 )
 
@@ -53,6 +53,8 @@ type Source struct {
 	Shortages func() ([]problems.Shortage, error)
 	// APIServer, if not nil, returns what cannot be read from the API server.
 	APIServer func() problems.APIServer
+	// Running, if not nil, returns the findings for all namespaces.
+	Running func() *problems.RunningFindings
 
 	kills  cache[foundKills]
 	onsets cache[int64]

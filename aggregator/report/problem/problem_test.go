@@ -63,8 +63,8 @@ func (r rights) Events(context.Context, []string) (query.Namespaces, error) {
 func TestCallersSeeTheirOwnProblems(t *testing.T) {
 	const (
 		shop     = "oom_kill shop-gone, pending shop-big%s, volume_full shop-data, near_memory_limit shop-0"
-		noNodes  = ", not [node_not_ready node_missing node_hot retention]"
-		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit memory_leak volume_full throttled no_ready_pod autoscaler_failing autoscaler_at_maximum]"
+		noNodes  = ", not [node_not_ready node_flapping node_missing node_hot retention]"
+		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit memory_leak volume_full throttled no_ready_pod pods_refused cronjob_overdue autoscaler_failing autoscaler_at_maximum]"
 		together = "oom_kill shop-gone, oom_kill vault-gone, pending shop-big no room, pending vault-big no room, volume_full shop-data, " +
 			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0, retention node-0"
 	)

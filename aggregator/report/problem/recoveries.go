@@ -13,10 +13,11 @@ import (
 // Recoveries finds the firing alerts that the list of problems omits, because their faults are over. It queries no agent.
 // It is safe for concurrent use, and must not be copied.
 type Recoveries struct {
-	// Fleet, Timeout and APIServer are as in [Source].
+	// Fleet, Timeout, APIServer and Running are as in [Source].
 	Fleet     Fleet
 	Timeout   time.Duration
 	APIServer func() problems.APIServer
+	Running   func() *problems.RunningFindings
 
 	// readsAll admits one request for the states of all pods at a time, because they take much memory; see [maxTurns].
 	readsAll sync.Mutex
@@ -28,7 +29,7 @@ func (s *Recoveries) Recovered(ctx context.Context, namespace string, alerts []p
 	if !slices.ContainsFunc(alerts, func(a problems.Firing) bool { return a.StatesMayShowRecovery() }) {
 		return make([]bool, len(alerts)), nil
 	}
-	source := &Source{Fleet: s.Fleet, APIServer: s.APIServer}
+	source := &Source{Fleet: s.Fleet, APIServer: s.APIServer, Running: s.Running}
 	r := source.newRun(apiv1.ProblemRequest{Namespace: namespace, Timeout: s.Timeout})
 	r.omitsNodes = true
 	r.facts.Alerts = alerts
@@ -49,5 +50,6 @@ func (s *Recoveries) Recovered(ctx context.Context, namespace string, alerts []p
 	if err := r.readWorkloads(ctx); err != nil {
 		return nil, err
 	}
+	r.readRunning()
 	return r.facts.Recovered(), nil
 }

@@ -80,7 +80,7 @@ func (r *run) skipLacks(all []problems.RequestLack) {
 		seen[reason] = true
 		switch {
 		case r.facts.APIServer.UnreachableSince != 0 && lack.Namespace == "":
-			r.skip("the API server is unreachable", lack.Type)
+			r.skip(problems.WhyUnreachable, lack.Type)
 		case lack.Workload != "" && !lack.NamesWorkload:
 			r.skip(lack.Why+", as for "+lack.Namespace+"/"+lack.Workload, lack.Type)
 		case lack.Namespace != "" && lack.Workload == "" && r.request.Namespace == "":

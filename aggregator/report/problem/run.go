@@ -89,6 +89,7 @@ func (r *run) readFacts(ctx context.Context) error {
 	if err := r.readWorkloads(ctx); err != nil {
 		return err
 	}
+	r.readRunning()
 	r.readNodes()
 	r.readPods()
 	r.readAgents()

@@ -17,7 +17,7 @@ func (r *run) authorize(ctx context.Context) (err error) {
 		return err
 	}
 	if r.pods.Empty() {
-		others := []problems.Type{problems.VolumeFull, problems.Throttled, problems.NoReadyPod}
+		others := []problems.Type{problems.VolumeFull, problems.Throttled, problems.NoReadyPod, problems.PodsRefused, problems.CronJobOverdue}
 		r.skip("you may not see the pods of any namespace", slices.Concat(ofPodStates, others, ofAutoscalers)...)
 	}
 	if r.omitsNodes {

@@ -9,9 +9,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// whyUnreachable is the reason why states are unchecked during an outage of the API server.
-const whyUnreachable = "the API server is unreachable"
-
 // readStates reads the current pods and nodes.
 func (r *run) readStates(ctx context.Context) (err error) {
 	f := &r.facts
@@ -32,7 +29,7 @@ func (r *run) readStates(ctx context.Context) (err error) {
 	for _, u := range r.covered.Unwatched {
 		why := u.Why
 		if f.APIServer.UnreachableSince != 0 {
-			why = whyUnreachable
+			why = problems.WhyUnreachable
 		}
 		if u.Kind != string(state.KindNode) {
 			f.StatesAreOutdated = true

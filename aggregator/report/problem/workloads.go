@@ -51,7 +51,7 @@ func (r *run) readCronJobs(ctx context.Context) error {
 // some checks instead: a brief fault in the last known state would seem to last.
 func (r *run) readHistories(ctx context.Context, kind state.Kind, checks ...problems.Type) (all []state.History, _ error) {
 	if r.facts.APIServer.UnreachableSince != 0 {
-		r.skip(whyUnreachable, checks...)
+		r.skip(problems.WhyUnreachable, checks...)
 		r.facts.UnwatchedKinds = append(r.facts.UnwatchedKinds, kind)
 		return nil, nil
 	}

@@ -31,7 +31,7 @@ func TestWorkloadWhosePodsAreRefused(t *testing.T) {
 				api := state.Ref{Kind: state.KindDeployment, Namespace: "shop", Name: "api"}
 				samples := []state.Sample{{Metric: "kube_deployment_spec_replicas", Value: 2}, {Metric: "kube_deployment_status_replicas_ready"}}
 				r.Record(changelog.Change{Ref: api, Version: state.Version{Object: &state.Object{Resource: &state.Resource{Samples: samples}}}})
-				r.AddEvent(state.Event{UID: "quota", Object: api, Reason: failedCreate, Message: "exceeded quota"})
+				r.AddEvent(state.Event{UID: "quota", Object: api, Reason: problems.FailedCreate, Message: "exceeded quota"})
 				if tt.watchFails {
 					r.SetStatus(api.Kind, changelog.Status{Failing: "refused"})
 				}

@@ -35,6 +35,7 @@ func (c *Cluster) publish() {
 	}
 	for _, w := range c.Workloads {
 		w.controller.publish()
+		w.refusals.publish(w)
 	}
 	c.eachPod((*Pod).publish)
 }

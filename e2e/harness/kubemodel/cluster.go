@@ -11,14 +11,14 @@ type Component string
 const (
 	// APIServer stops all other components with it. Kubelets still run their containers.
 	APIServer Component = "the API server"
+	// Storage stops them too, as a full etcd does, but the API server still serves reads.
+	Storage Component = "the storage of etcd"
 	// Scheduler assigns pods to nodes.
 	Scheduler Component = "the scheduler"
-	// NodeController marks silent nodes, evicts their pods, and removes the pods of deleted nodes.
-	NodeController Component = "the node controller"
+	// ControllerManager runs the controllers of all workloads but a [Database]. It also marks silent nodes, evicts their pods,
+	// and removes the pods of deleted nodes.
+	ControllerManager Component = "the controller manager"
 )
-
-// ControllerOf returns the controller of a kind of workload.
-func ControllerOf(kind Kind) Component { return Component("the controller of " + kind) }
 
 // A Cluster holds nodes and workloads.
 type Cluster struct {
@@ -44,14 +44,14 @@ func New(now time.Time) *Cluster {
 func (c *Cluster) Step() {
 	c.Now = c.Now.Add(Tick)
 	c.eachPod((*Pod).run)
-	if c.Stopped[APIServer] {
+	if !c.AcceptsWrites() {
 		return
 	}
 	for _, n := range c.Nodes {
 		n.report()
 	}
 	c.eachPod((*Pod).report)
-	if !c.Stopped[NodeController] {
+	if !c.Stopped[ControllerManager] {
 		for _, n := range c.Nodes {
 			n.monitor()
 		}
@@ -59,7 +59,8 @@ func (c *Cluster) Step() {
 	}
 	for _, w := range c.Workloads {
 		w.removeGonePods()
-		if !c.Stopped[ControllerOf(w.Kind)] {
+		if !c.Stopped[ControllerManager] || w.Kind == Database {
+			w.Refused = false
 			w.controller.reconcile()
 		}
 	}
@@ -68,6 +69,9 @@ func (c *Cluster) Step() {
 	}
 	c.publish()
 }
+
+// AcceptsWrites reports whether objects can change.
+func (c *Cluster) AcceptsWrites() bool { return !c.Stopped[APIServer] && !c.Stopped[Storage] }
 
 func (c *Cluster) eachPod(visit func(*Pod)) {
 	for _, w := range c.Workloads {

@@ -83,7 +83,7 @@ func TestControllers(t *testing.T) {
 		"evicted pods keep their names":    {StatefulSet, loseNode, time.Hour, summary{2, 0, 0, 0, ""}},
 		"a deleted node frees the names":   {StatefulSet, deleteNode, time.Minute, summary{2, 0, 2, 2, ""}},
 		"an operator replaces its pods":    {Database, deleteNode, time.Minute, summary{2, 0, 0, 2, ""}},
-		"a stopped controller is outdated": {Deployment, losePodWithout(ControllerOf(Deployment)), time.Minute, summary{1, 0, 2, 1, replicaSetAvailable}},
+		"a stopped controller is outdated": {Deployment, losePodWithout(ControllerManager), time.Minute, summary{1, 0, 2, 1, replicaSetAvailable}},
 		"a stopped scheduler leaves a pod": {Deployment, losePodWithout(Scheduler), time.Minute, summary{2, 0, 1, 1, replicaSetAvailable}},
 		"three successful Jobs are kept":   {CronJob, func(*Workload) {}, 32 * time.Minute, summary{pods: 3}},
 		"restarts follow the back-off": {

@@ -34,7 +34,7 @@ type cronJobStatus struct {
 func (c *cronJob) reconcile() {
 	due := c.cluster.Now.Truncate(c.Every)
 	isDue := due.After(c.created) && due.After(c.status.scheduled)
-	if isDue && c.status.active == nil {
+	if isDue && c.status.active == nil && !c.Suspended {
 		c.startJob(due)
 	}
 	j := c.status.active
@@ -46,6 +46,7 @@ func (c *cronJob) reconcile() {
 		return
 	}
 	c.status.active = nil
+	c.RunBegan = time.Time{}
 	c.LastJobFailed = j.status.succeeded == 0
 	if c.LastJobFailed {
 		c.trimHistory(j, failedJobsKept)
@@ -60,6 +61,7 @@ func (c *cronJob) startJob(due time.Time) {
 	j.meta.OwnerReferences = []metav1.OwnerReference{c.asOwner()}
 	c.jobs = append(c.jobs, j)
 	c.status.active = j
+	c.RunBegan = c.cluster.Now
 	c.status.scheduled = due
 }
 
@@ -83,7 +85,7 @@ func (c *cronJob) object() Object {
 	o := &batch.CronJob{
 		ObjectMeta: c.meta(),
 		Spec: batch.CronJobSpec{
-			Schedule: fmt.Sprintf("*/%d * * * *", c.Every/time.Minute), ConcurrencyPolicy: batch.ForbidConcurrent, Suspend: new(false),
+			Schedule: fmt.Sprintf("*/%d * * * *", c.Every/time.Minute), ConcurrencyPolicy: batch.ForbidConcurrent, Suspend: new(c.Suspended),
 			JobTemplate: batch.JobTemplateSpec{Spec: batch.JobSpec{Template: c.template(c.newest())}},
 		},
 		Status: batch.CronJobStatus{LastScheduleTime: optionalTime(c.status.scheduled), LastSuccessfulTime: optionalTime(c.status.succeeded)},

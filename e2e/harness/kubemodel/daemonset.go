@@ -47,15 +47,15 @@ func (d *daemonSet) reconcile() {
 
 // podOn returns the pod of a node, and creates it if necessary. It returns nil if admission refuses the pod.
 func (d *daemonSet) podOn(n *Node) *Pod {
-	if i := slices.IndexFunc(d.Pods, func(p *Pod) bool { return p.Node == n }); i >= 0 {
+	if i := slices.IndexFunc(d.Pods, func(p *Pod) bool { return p.onlyNode == n }); i >= 0 {
 		return d.Pods[i]
 	}
-	if d.Behaviour().Refused {
+	if !d.admits(d.newest(), d.asOwner()) {
 		return nil
 	}
 	p := d.addPod(d.Name+"-", d.newest(), d.asOwner())
 	p.labels[apps.ControllerRevisionHashLabelKey] = d.newest().hash()
-	p.bind(n)
+	p.onlyNode = n
 	return p
 }
 

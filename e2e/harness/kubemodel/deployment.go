@@ -25,6 +25,7 @@ const (
 )
 
 // A deployment is the controller of a Deployment and its ReplicaSets. Rolling updates have the default limits of 25 %.
+// It also stands in for the controller of a [Rollout], whose object is not written.
 type deployment struct {
 	*Workload
 	// sets has the oldest first.
@@ -124,10 +125,13 @@ func (d *deployment) updateStatus() {
 		d.status.progress = deadlineExceeded
 	}
 	d.HasDeadline = d.status.progress != replicaSetAvailable
-	d.Stalled = d.status.progress == deadlineExceeded
+	d.Stalled = d.Kind == Deployment && d.status.progress == deadlineExceeded
 	d.status.podCounts = counts
 	d.status.observed = d.generation
-	d.status.refused = d.sets[len(d.sets)-1].refused
+	d.status.refused = time.Time{}
+	for _, s := range d.sets {
+		d.status.refused = cmp.Or(s.refused, d.status.refused)
+	}
 }
 
 func (d *deployment) setProgress(p progress) {
@@ -140,7 +144,9 @@ func (d *deployment) deadline() time.Duration {
 }
 
 func (d *deployment) publish() {
-	d.stored.write(d.cluster, workloadVersion[deploymentStatus]{d.edits, d.status}, d.object)
+	if d.Kind == Deployment {
+		d.stored.write(d.cluster, workloadVersion[deploymentStatus]{d.edits, d.status}, d.object)
+	}
 	for _, s := range d.sets {
 		s.stored.write(d.cluster, s.replicaSetState, s.object)
 	}

@@ -5,6 +5,7 @@
 //	api.go          the writing of objects
 //	node.go         the life of nodes, evictions, and the removal of orphaned pods
 //	scheduler.go    the choice of a pod's node
+//	admission.go    the refusal of pods
 //	kubelet.go      starts, probes, restarts and back-off
 //	pod.go          the objects of pods
 //	metrics.go      the metrics that containers serve

@@ -46,8 +46,9 @@ func (j *job) reconcile() {
 	switch {
 	case j.isFinished():
 	case j.pod == nil:
-		if !now.Before(j.retryAt) && !j.revision.behaviour.Refused {
-			j.pod = j.owner.addPod(j.meta.Name+"-", j.revision, ownerReference("batch/v1", "Job", j.meta))
+		asOwner := ownerReference("batch/v1", "Job", j.meta)
+		if !now.Before(j.retryAt) && j.owner.admits(j.revision, asOwner) {
+			j.pod = j.owner.addPod(j.meta.Name+"-", j.revision, asOwner)
 			j.pod.job = j
 			j.status.active = 1
 		}
@@ -79,6 +80,9 @@ func (j *job) object() Object {
 		ObjectMeta: j.meta,
 		Spec:       batch.JobSpec{Completions: new(int32(1)), Parallelism: new(int32(1)), BackoffLimit: new(int32(BackoffLimit)), Template: j.owner.template(j.revision)},
 		Status:     batch.JobStatus{StartTime: new(j.meta.CreationTimestamp), Active: s.active, Failed: s.failed, Succeeded: s.succeeded},
+	}
+	if deadline := j.owner.JobDeadline; deadline > 0 {
+		o.Spec.ActiveDeadlineSeconds = new(int64(deadline.Seconds()))
 	}
 	end := batch.JobCondition{Status: core.ConditionTrue, LastTransitionTime: metav1.NewTime(s.finished)}
 	switch {

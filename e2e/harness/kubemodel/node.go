@@ -78,6 +78,12 @@ func (n *Node) PowerOn() {
 	})
 }
 
+// Reconnect ends a [Node.PowerOff] as if only the network had failed, so the containers go on.
+func (n *Node) Reconnect() { n.Off = false }
+
+// IsMarked reports whether the node controller has marked the node as unreachable.
+func (n *Node) IsMarked() bool { return n.status.unreachable }
+
 // Drain cordons the node, and evicts all pods but those of DaemonSets.
 func (n *Node) Drain() {
 	n.Cordoned = true

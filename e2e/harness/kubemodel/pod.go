@@ -31,6 +31,8 @@ type Pod struct {
 	revision *revision
 	owner    metav1.OwnerReference
 	labels   map[string]string
+	// onlyNode is the node of a DaemonSet's pod.
+	onlyNode *Node
 	// job is nil unless the pod runs to completion.
 	job       *job
 	container container
@@ -44,11 +46,11 @@ type Pod struct {
 
 // A podStatus is what the API server has of a pod.
 type podStatus struct {
-	container          container
-	unschedulable      bool
-	scheduled, deleted time.Time
-	ready              bool
-	readyChanged       time.Time
+	container            container
+	gated, unschedulable bool
+	scheduled, deleted   time.Time
+	ready                bool
+	readyChanged         time.Time
 }
 
 // addPod creates a pod. A name that ends in "-" gets a suffix, as with generateName.
@@ -61,6 +63,7 @@ func (w *Workload) addPod(name string, r *revision, owner metav1.OwnerReference)
 		Workload: w, Name: name, UID: types.UID(fmt.Sprint("pod-", serial)), IP: netip.AddrFrom4([4]byte{10, 244, byte(serial >> 8), byte(serial)}),
 		Created: w.cluster.Now, Behaviour: &r.behaviour, revision: r, owner: owner, labels: w.labels(), status: podStatus{readyChanged: w.cluster.Now},
 	}
+	p.status.gated = r.behaviour.Queued && w.Scheduler == ""
 	w.Pods = append(w.Pods, p)
 	w.Changed = w.cluster.Now
 	return p
@@ -106,6 +109,8 @@ func (p *Pod) object() Object {
 	case p.Node != nil:
 		o.Spec.NodeName = p.Node.Name
 		p.addKubeletStatus(&o.Status)
+	case p.status.gated:
+		o.Status.Conditions = []core.PodCondition{{Type: core.PodScheduled, Status: core.ConditionFalse, Reason: core.PodReasonSchedulingGated}}
 	case p.status.unschedulable:
 		o.Status.Conditions = []core.PodCondition{
 			{Type: core.PodScheduled, Status: core.ConditionFalse, Reason: core.PodReasonUnschedulable, LastTransitionTime: metav1.NewTime(p.Created)},

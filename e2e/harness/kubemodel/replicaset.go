@@ -30,11 +30,10 @@ func (s *replicaSet) reconcile() {
 	w := s.owner
 	missing := s.desired - w.countPods(s.revision).total
 	switch {
-	case missing <= 0 || !s.revision.behaviour.Refused:
+	case missing <= 0 || w.admits(s.revision, s.asOwner()):
 		s.refused = time.Time{}
 		for range missing {
-			meta := s.meta()
-			p := w.addPod(meta.Name+"-", s.revision, ownerReference("apps/v1", "ReplicaSet", meta))
+			p := w.addPod(s.meta().Name+"-", s.revision, s.asOwner())
 			p.labels[apps.DefaultDeploymentUniqueLabelKey] = s.revision.hash()
 		}
 		for range -missing {
@@ -53,6 +52,10 @@ func (s *replicaSet) leastUsefulPod() *Pod {
 		return pods[i]
 	}
 	return pods[len(pods)-1]
+}
+
+func (s *replicaSet) asOwner() metav1.OwnerReference {
+	return ownerReference("apps/v1", "ReplicaSet", s.meta())
 }
 
 func (s *replicaSet) meta() metav1.ObjectMeta {

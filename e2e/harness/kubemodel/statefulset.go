@@ -35,7 +35,7 @@ func (s *statefulSet) reconcile() {
 		switch {
 		case exists && ordinal >= s.Replicas:
 			p.Delete()
-		case !exists && ordinal < s.Replicas && !s.Behaviour().Refused:
+		case !exists && ordinal < s.Replicas && s.admits(s.newest(), s.asOwner()):
 			s.pods[ordinal] = s.addPod(s.nameOf(ordinal), s.newest(), s.asOwner())
 			s.pods[ordinal].labels[apps.ControllerRevisionHashLabelKey] = s.revisionName(s.newest())
 		}

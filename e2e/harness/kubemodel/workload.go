@@ -29,6 +29,8 @@ const (
 	CronJob     Kind = "CronJob"
 	// Database is a Cluster of CloudNativePG, a custom resource that owns its pods directly.
 	Database Kind = "Cluster"
+	// Rollout is the custom resource of Argo, which owns ReplicaSets.
+	Rollout Kind = "Rollout"
 )
 
 // A Behaviour is what the pods of a revision do. The zero value is healthy.
@@ -44,6 +46,8 @@ type Behaviour struct {
 	Refused bool
 	// NoRoom is set if new pods fit on no node.
 	NoRoom bool
+	// Queued is set if a scheduling gate holds new pods back, or the workload's own scheduler does.
+	Queued bool
 	// ErrorShare is the share of requests that fail.
 	ErrorShare float64
 	// NoMetrics is set if only the metrics port fails.
@@ -70,6 +74,10 @@ type Spec struct {
 	ProgressDeadline time.Duration
 	// Every is the interval of a CronJob, in whole minutes that divide an hour.
 	Every time.Duration
+	// JobDeadline is the activeDeadlineSeconds of a CronJob's Jobs, or 0. No story lasts long enough for it to end one.
+	JobDeadline time.Duration
+	// Scheduler is empty for the default scheduler.
+	Scheduler string
 }
 
 // A revision is one version of a pod template.
@@ -105,6 +113,12 @@ type Workload struct {
 	HasDeadline, Stalled bool
 	// LastJobFailed is set if the last Job of a CronJob that has finished has failed.
 	LastJobFailed bool
+	// RunBegan is the creation of the Job that a CronJob waits for, or zero.
+	RunBegan time.Time
+	// Suspended is set while a CronJob must start no Job.
+	Suspended bool
+	// Refused is set while admission refuses a pod that the workload needs.
+	Refused bool
 
 	cluster     *Cluster
 	controller  controller
@@ -113,6 +127,7 @@ type Workload struct {
 	generation  int64
 	annotations map[string]string
 	edits       int
+	refusals    refusals
 }
 
 // A workloadVersion identifies a version of a workload's object, whose controller writes a status of type S.
@@ -125,7 +140,7 @@ type workloadVersion[S comparable] struct {
 func (c *Cluster) Create(spec Spec, b Behaviour) *Workload {
 	w := &Workload{Spec: spec, cluster: c, created: c.Now, annotations: map[string]string{}}
 	switch spec.Kind {
-	case Deployment:
+	case Deployment, Rollout:
 		w.controller = &deployment{Workload: w}
 	case StatefulSet, Database:
 		w.controller = &statefulSet{Workload: w}
@@ -159,6 +174,12 @@ func (w *Workload) Behave(b Behaviour) {
 // Scale changes the number of replicas.
 func (w *Workload) Scale(replicas int) {
 	w.Replicas = replicas
+	w.editSpec()
+}
+
+// Suspend suspends or resumes a CronJob.
+func (w *Workload) Suspend(suspended bool) {
+	w.Suspended = suspended
 	w.editSpec()
 }
 
@@ -246,6 +267,8 @@ func (w *Workload) asOwner() metav1.OwnerReference {
 		apiVersion = "batch/v1"
 	case Database:
 		apiVersion = "postgresql.cnpg.io/v1"
+	case Rollout:
+		apiVersion = "argoproj.io/v1alpha1"
 	}
 	return ownerReference(apiVersion, string(w.Kind), w.meta())
 }
@@ -269,7 +292,7 @@ func (w *Workload) template(r *revision) core.PodTemplateSpec {
 			PeriodSeconds: int32(probePeriod.Seconds()), FailureThreshold: int32(w.StartupProbe / probePeriod),
 		}
 	}
-	spec := core.PodSpec{Containers: []core.Container{app}, RestartPolicy: core.RestartPolicyAlways, Priority: new(w.Priority)}
+	spec := core.PodSpec{Containers: []core.Container{app}, RestartPolicy: core.RestartPolicyAlways, Priority: new(w.Priority), SchedulerName: w.Scheduler}
 	if w.Kind == CronJob {
 		spec.RestartPolicy = core.RestartPolicyNever
 	}

@@ -82,7 +82,7 @@ var failures = []event{
 		s.mend(a, s.react(a)+10*time.Minute)
 	}},
 	{"silenced crash", func(s *scene) {
-		a := s.victim()
+		a := s.existing(deployment, statefulSet, daemonSet)
 		s.monitor(a)
 		d := s.crash(a)
 		s.after(s.opening(), a.subject, d.text, func() { a.Behave(d.Behaviour) })
@@ -94,11 +94,17 @@ var failures = []event{
 		s.after(s.opening(), a.subject, "fails each attempt", func() { a.Behave(failing) })
 		s.after(s.minutes(10, 18), a.subject, "is mended", func() { a.Behave(a.healthy) })
 	}},
+	{"CronJob that stops running", func(s *scene) {
+		a := s.cronJob(0)
+		d := pick(s, refusal, defect{"hangs", kubemodel.Behaviour{Work: 24 * time.Hour}})
+		s.after(s.seconds(5, 60), a.subject, d.text, func() { a.Behave(d.Behaviour) })
+		s.after(s.minutes(20, 50), a.subject, "is mended", func() { a.Behave(a.healthy) })
+	}},
 }
 
 // planVictim draws a workload that will fail. It may be on a node that has an event of its own.
 func (s *scene) planVictim() *app {
-	a := s.plan(deployment, deployment, deployment, statefulSet, daemonSet)
+	a := s.plan(deployment, deployment, deployment, statefulSet, daemonSet, database, rollout)
 	if a.spec.Kind != daemonSet && s.oneIn(4) {
 		a.spec.Prefers = pick(s, s.Cluster.Nodes...)
 	}
@@ -121,12 +127,14 @@ func (s *scene) failInPlace(a *app, d defect) {
 func (s *scene) react(a *app, badFixes ...defect) time.Duration {
 	reactions := []func(delay time.Duration){
 		func(delay time.Duration) { s.after(delay, a.subject, "has a pod deleted", a.deleteOldestPod) },
-		func(delay time.Duration) {
+	}
+	if !isCustom(a.spec.Kind) {
+		reactions = append(reactions, func(delay time.Duration) {
 			remove := s.silence(delay, s.minutes(3, 20), a.subject, func(key, value string) { a.Annotate(key, value) })
 			if s.oneIn(2) {
 				s.after(s.minutes(2, 6), a.subject, "is no longer silenced", remove)
 			}
-		},
+		})
 	}
 	if len(badFixes) > 0 {
 		d := pick(s, badFixes...)
@@ -134,7 +142,7 @@ func (s *scene) react(a *app, badFixes ...defect) time.Duration {
 			s.after(delay, a.subject, "gets a fix that "+d.text, func() { a.RollOut(d.Behaviour) })
 		})
 	}
-	count := s.random.IntN(3)
+	count := min(s.random.IntN(3), len(reactions))
 	for _, i := range s.random.Perm(len(reactions))[:count] {
 		reactions[i](s.minutes(1, 8))
 	}

@@ -20,6 +20,14 @@ type FaultKind struct {
 	isCounted bool
 	// hasBreaks is set if the present state of the objects may not show how long the fault has lasted.
 	hasBreaks bool
+	// needsControllers is set if only what the controllers write shows the fault.
+	needsControllers bool
+	// isLearned is set if an aggregator must itself see the fault last, so that a restart delays the alert.
+	isLearned bool
+	// isInaction is set if a failure of the API server would look the same, so that the list too waits anew after one.
+	isInaction bool
+	// failures is how often something must fail to be flapping.
+	failures int
 	// needsSamples is set if the alert keeps its state while a node has no samples.
 	needsSamples bool
 }
@@ -35,10 +43,18 @@ var (
 	lacksPods = &FaultKind{
 		name:       "lacks ready pods",
 		alerts:     []string{"DeploymentReplicasMissing", "StatefulSetReplicasMissing", "StatefulSetRolloutStuck", "DaemonSetPodsMissing", "DaemonSetRolloutStuck"},
-		pendingFor: 15*time.Minute + settleTime, keptFor: 10 * time.Minute,
+		pendingFor: 15*time.Minute + settleTime, keptFor: 10 * time.Minute, needsControllers: true,
 	}
 	stalledRollout = &FaultKind{
-		name: "is past its progress deadline", alerts: []string{"DeploymentRolloutStuck"}, pendingFor: time.Minute,
+		name: "is past its progress deadline", alerts: []string{"DeploymentRolloutStuck"}, pendingFor: time.Minute, needsControllers: true,
+	}
+	podsRefused = &FaultKind{
+		name: "has its pods refused", alerts: []string{"PodsRefused"}, problems: []string{"pods_refused"},
+		pendingFor: stallPatience, keptFor: 2 * time.Minute, needsControllers: true, isLearned: true,
+	}
+	overdueCronJob = &FaultKind{
+		name: "waits for its Job", alerts: []string{"CronJobOverdue"}, problems: []string{"cronjob_overdue"},
+		pendingFor: stallPatience, keptFor: 2 * time.Minute, needsControllers: true, isInaction: true,
 	}
 	crashLoop = &FaultKind{
 		name: "crashes", alerts: []string{"ContainerCrashLooping"}, critical: true, problems: []string{"crash_loop"},
@@ -55,7 +71,7 @@ var (
 	// stranded raises no alert, because the pod's node does.
 	stranded  = &FaultKind{name: "waits on a node that is off", problems: []string{"pending"}}
 	failedJob = &FaultKind{
-		name: "has failed its last run", alerts: []string{"CronJobFailing"}, keptFor: 2 * time.Minute,
+		name: "has failed its last run", alerts: []string{"CronJobFailing"}, keptFor: 2 * time.Minute, needsControllers: true,
 	}
 	failingRequests = &FaultKind{
 		name: "fails requests", alerts: []string{"WorkloadRequestsFailing"}, effects: []string{"WorkloadRolloutRegressed"}, critical: true,
@@ -68,7 +84,11 @@ var (
 	}
 	nodeDown = &FaultKind{
 		name: "is off", alerts: []string{"NodeNotReady"}, critical: true, problems: []string{"node_not_ready", "node_missing"},
-		pendingFor: 2 * time.Minute, keptFor: 2 * time.Minute,
+		pendingFor: 2 * time.Minute, keptFor: 2 * time.Minute, needsControllers: true,
+	}
+	nodeFlapping = &FaultKind{
+		name: "keeps failing", alerts: []string{"NodeFlapping"}, problems: []string{"node_flapping"}, failures: 3,
+		pendingFor: 15 * time.Minute, keptFor: 5 * time.Minute, needsControllers: true, isLearned: true, isInaction: true,
 	}
 	silentKubelet = &FaultKind{
 		name: "has a kubelet that serves no samples", alerts: []string{"RollcallNodesMissing"}, problems: []string{"node_missing"}, isCounted: true,
@@ -78,6 +98,23 @@ var (
 		name: "has no API server", alerts: []string{"APIServerDown"}, critical: true, problems: []string{"api_server_down"},
 		pendingFor: 2 * time.Minute, keptFor: time.Minute,
 	}
-	// noAggregator raises no alert. It only delays the others.
+	apiServerFlapping = &FaultKind{
+		name: "has an API server that keeps failing", alerts: []string{"APIServerFlapping"}, critical: true, problems: []string{"api_server_flapping"}, failures: 4,
+		pendingFor: 15 * time.Minute, keptFor: 5 * time.Minute, measuredFor: apiCheckTime, isLearned: true,
+	}
+	writesRefused = &FaultKind{
+		name: "refuses writes", alerts: []string{"APIServerRefusesWrites"}, critical: true, problems: []string{"writes_refused"},
+		pendingFor: 3 * time.Minute, keptFor: 2*time.Minute + 30*time.Second, isLearned: true,
+	}
+	schedulerStalled = &FaultKind{
+		name: "has no scheduler", alerts: []string{"SchedulerStalled"}, critical: true, problems: []string{"scheduler_stalled"},
+		pendingFor: stallPatience, keptFor: 2 * time.Minute, isInaction: true,
+	}
+	controllersStalled = &FaultKind{
+		name: "has no controllers", alerts: []string{"ControllersStalled"}, critical: true, problems: []string{"controllers_stalled"},
+		pendingFor: stallPatience, keptFor: 2 * time.Minute, isLearned: true, isInaction: true,
+	}
+	// These raise no alert. They only delay the others.
 	noAggregator = &FaultKind{name: "has no aggregator"}
+	restart      = &FaultKind{name: "restarts an aggregator"}
 )

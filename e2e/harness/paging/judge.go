@@ -15,6 +15,8 @@ const (
 	// blindTail is how long rules lack data after the API server or the aggregators have returned. Watches
 	// reconnect within 40 s, and rules read the last 80 s.
 	blindTail = 2 * time.Minute
+	// flappingDelay is how long brief outages of the API server may delay a page, however many there are.
+	flappingDelay = 4 * time.Minute
 	// holdTail is how long missing data still holds a firing alert after it has returned, as in docs/internals/coverage.md.
 	holdTail = 5 * time.Minute
 	// maxHold is how long a node without samples holds the alerts that name no node.
@@ -75,7 +77,12 @@ func (j *judge) report(v Violation) {
 func (j *judge) firingDeadline(f *Fault, overdue time.Duration) time.Duration {
 	deadline := overdue + messageDelay
 	for _, blind := range j.Faults {
-		if blinds(blind, f) && blind.From <= deadline && blind.To+blindTail >= f.From {
+		isBrief := blind.Kind == apiServerDown && blind.lasted() <= time.Minute
+		switch {
+		case !blinds(blind, f) || blind.From > deadline || blind.To+blindTail < f.From:
+		case isBrief && f.Kind == noReadyPod:
+			deadline = max(deadline, overdue+flappingDelay+messageDelay)
+		default:
 			deadline = max(deadline, blind.To+blindTail+f.Kind.pendingFor+messageDelay)
 		}
 	}
@@ -89,6 +96,7 @@ func (j *judge) resolvingDeadline(f *Fault) time.Duration {
 		held := other.Span
 		switch {
 		case blinds(other, f):
+		case other.Kind == writesRefused && other != f: // The end cannot be stored, so a new aggregator repeats it.
 		case f.Kind == failingRequests && other.Kind == targetDown && other.Subject == f.Subject:
 		case f.Kind.needsSamples && (other.Kind == nodeDown || other.Kind == silentKubelet):
 			if held.To > deadline { // Otherwise the node's targets start while the alert still fires.
@@ -96,6 +104,9 @@ func (j *judge) resolvingDeadline(f *Fault) time.Duration {
 			}
 		default:
 			continue
+		}
+		if other.Kind == restart && f.Kind.failures > 0 { // A new aggregator waits for the next failure.
+			held.To += calmTime - holdTail
 		}
 		if held.From <= deadline {
 			deadline = max(deadline, held.To+holdTail+f.Kind.keptFor+messageDelay)
@@ -106,7 +117,55 @@ func (j *judge) resolvingDeadline(f *Fault) time.Duration {
 
 // blinds reports whether alerts about f can neither start nor end during another fault.
 func blinds(other, f *Fault) bool {
-	return other.Kind == noAggregator || (other.Kind == apiServerDown && f.Kind != apiServerDown)
+	switch other.Kind {
+	case noAggregator:
+		return true
+	case restart:
+		return f.Kind.isLearned
+	case apiServerDown:
+		return f.Kind != apiServerDown && f.Kind != apiServerFlapping
+	default:
+		return freezes(other, f)
+	}
+}
+
+// freezes reports whether the objects stop showing f during another fault, although they can be read.
+func freezes(other, f *Fault) bool {
+	switch other.Kind {
+	case writesRefused:
+		return f.Kind != writesRefused && f.Kind != apiServerDown && f.Kind != apiServerFlapping
+	case controllersStalled:
+		return f.Kind.needsControllers || f.needsControllers
+	default:
+		return false
+	}
+}
+
+// freezesOf returns the faults during which the objects have kept showing f, however brief that was.
+func (j *judge) freezesOf(f *Fault) (all []*Fault) {
+	for _, other := range j.Faults {
+		if freezes(other, f) && f.From <= other.To && j.lastChangeBefore(other) <= f.To+listDelay {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// isFrozen reports whether the objects may still show a fault at some time, because they have stopped changing.
+func (j *judge) isFrozen(f *Fault, at time.Duration) bool {
+	return slices.ContainsFunc(j.freezesOf(f), func(other *Fault) bool {
+		return other.From <= at && at <= other.To+f.Kind.measuredFor+listDelay
+	})
+}
+
+// lastChangeBefore returns the start of a fault, or of the outage of the API server in which it began.
+func (j *judge) lastChangeBefore(f *Fault) time.Duration {
+	for _, outage := range j.Faults {
+		if outage.Kind == apiServerDown && outage.contains(f.From) {
+			return outage.From
+		}
+	}
+	return f.From
 }
 
 // Explain describes a violation, with the lines of the story that concern its subject.

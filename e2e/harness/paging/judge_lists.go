@@ -30,7 +30,7 @@ func (j *judge) checkList(l List) {
 }
 
 func (j *judge) mustBeListed(f *Fault, at time.Duration) bool {
-	if slices.ContainsFunc(f.Breaks, func(b Span) bool { return b.contains(at) }) {
+	if slices.ContainsFunc(f.Breaks, func(b Span) bool { return b.contains(at) }) || j.isFrozen(f, at) {
 		return false
 	}
 	return slices.ContainsFunc(f.Overdue, func(overdue Span) bool {
@@ -41,12 +41,14 @@ func (j *judge) mustBeListed(f *Fault, at time.Duration) bool {
 	})
 }
 
-// listingDeadline returns when the list must have a fault that became overdue at some time. An outage that was not
-// reported before Rollcall became blind must last its delay anew.
+// listingDeadline returns when the list must have a fault that became overdue at some time. Some faults must last their
+// delay anew after Rollcall has been blind, and all do after the objects have stopped changing.
 func (j *judge) listingDeadline(f *Fault, overdue time.Duration) time.Duration {
 	deadline := j.firingDeadline(f, overdue)
-	if wasBlind := deadline > overdue+messageDelay; wasBlind && f.Kind.hasBreaks {
-		return deadline - messageDelay
+	wasBlind := deadline > overdue+messageDelay
+	waitsAnew := f.Kind.hasBreaks || f.Kind.isLearned || f.Kind.isInaction || j.isFrozen(f, overdue)
+	if wasBlind && waitsAnew {
+		return deadline - messageDelay + listDelay
 	}
 	return overdue + listDelay
 }
@@ -58,8 +60,9 @@ func (l List) reports(f *Fault) bool {
 		check = f.Kind.problems[0]
 	}
 	for _, u := range l.Unchecked {
-		// A new aggregator lacks the past of a fault with breaks, and has it only from the alert.
-		if slices.Contains(u.Types, check) || (f.Kind.hasBreaks && slices.Contains(u.Types, alertEntry)) {
+		// A new aggregator lacks the past of some faults, and has them only from their alerts.
+		needsAlert := f.Kind.hasBreaks || f.Kind.isLearned || f.Kind.isInaction
+		if slices.Contains(u.Types, check) || (needsAlert && slices.Contains(u.Types, alertEntry)) {
 			return true
 		}
 	}
@@ -97,7 +100,7 @@ func (j *judge) checkEntry(l List, p Problem) {
 	for _, topic := range topics {
 		isTrue := slices.ContainsFunc(j.Faults, func(f *Fault) bool {
 			isRecent := f.From <= l.At && l.At <= f.To+f.Kind.measuredFor+listDelay
-			return isRecent && f.Kind.isReportedBy(topic) && p.concerns(f.Subject)
+			return f.Kind.isReportedBy(topic) && p.concerns(f.Subject) && (isRecent || j.isFrozen(f, l.At))
 		})
 		if !isTrue {
 			j.report(Violation{RecoveryIsShown, p.subject(), topic, l.At, fmt.Sprintf("the list of %s states %s as current: %s", l.Aggregator, topic, p.Detail)})

@@ -67,7 +67,8 @@ func (j *judge) causesOf(a Alert, at time.Duration) (causes []*Fault) {
 			continue
 		}
 		isOfPod := a.Labels["pod"] == "" || a.Labels["pod"] == f.Pod
-		if isOfPod && f.Suspect <= at && at <= j.resolvingDeadline(f) {
+		isSuspect := f.Suspect <= at || len(j.freezesOf(f)) > 0
+		if isOfPod && isSuspect && at <= j.resolvingDeadline(f) {
 			causes = append(causes, f)
 		}
 	}

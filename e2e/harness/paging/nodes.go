@@ -48,6 +48,15 @@ var nodeEvents = []event{
 		s.after(s.opening(), subject, "loses power", n.PowerOff)
 		s.after(s.minutes(4, 15), subject, "is deleted", n.Delete)
 	}},
+	{"node that keeps failing", func(s *scene) {
+		n, subject := s.node(false)
+		delay := s.opening()
+		for range 6 {
+			s.after(delay, subject, "loses its network", n.PowerOff)
+			s.after(s.seconds(65, 140), subject, "has its network again", n.Reconnect)
+			delay = s.seconds(70, 120)
+		}
+	}},
 	{"silenced node", func(s *scene) {
 		n, subject := s.node(false)
 		s.silence(s.opening(), s.minutes(10, 30), subject, n.Annotate)
@@ -59,10 +68,10 @@ var nodeEvents = []event{
 	}},
 }
 
-// node adds a node that has the only pods of a Deployment and of a StatefulSet.
+// node adds a node that has the only pods of a Deployment, of a StatefulSet and of a custom workload.
 func (s *scene) node(spot bool) (*kubemodel.Node, Subject) {
 	n := s.Cluster.AddNode(kubemodel.NodeSpec{Name: fmt.Sprint("node-", len(s.Cluster.Nodes)+1), Spot: spot, Reserved: true})
-	for _, kind := range []kubemodel.Kind{deployment, statefulSet} {
+	for _, kind := range []kubemodel.Kind{deployment, statefulSet, pick(s, database, rollout)} {
 		a := s.plan(kind)
 		a.spec.Replicas = 1
 		a.spec.Prefers = n

@@ -55,6 +55,12 @@ type observer struct {
 	// open has the latest fault with each ID.
 	open      map[faultID]*Fault
 	workloads map[*kubemodel.Workload]*workloadHistory
+	apiServer failureLog
+	nodes     map[*kubemodel.Node]*failureLog
+	// missing is the last time in which any ready node had no samples.
+	missing Span
+	// unneeded has the last time at which a component that is stopped had nothing to do.
+	unneeded map[*FaultKind]time.Duration
 }
 
 // A workloadHistory holds what the grades of a workload's faults need from its past.
@@ -67,6 +73,8 @@ type workloadHistory struct {
 	excused time.Duration
 	// lacked is the last time in which it lacked ready pods, without breaks that evaluations may miss.
 	lacked Span
+	// hadPod is when it last had a pod that was wanted.
+	hadPod time.Duration
 	// withoutErrors is when no request last failed.
 	withoutErrors time.Duration
 }
@@ -114,8 +122,9 @@ func (f *Fault) reportAfter(delay time.Duration) {
 
 // observe records the faults of the present step.
 func (o *observer) observe() {
-	if o.Cluster.Stopped[kubemodel.APIServer] {
-		o.fault(faultID{Kind: apiServerDown}).allowFor(apiCheckTime + apiServerDown.pendingFor)
+	o.observeControlPlane()
+	if o.isRestarting() {
+		o.fault(faultID{Kind: restart})
 	}
 	if !slices.Contains(o.Aggregators, Running) {
 		o.fault(faultID{Kind: noAggregator})
@@ -128,140 +137,48 @@ func (o *observer) observe() {
 	}
 }
 
+func (o *observer) isRestarting() bool {
+	return slices.ContainsFunc(o.Aggregators, func(s AggregatorState) bool { return s != Running })
+}
+
 func (o *observer) observeNode(n *kubemodel.Node) {
+	if o.nodes[n] == nil {
+		o.nodes[n] = new(failureLog)
+	}
+	marks := o.nodes[n]
+	o.observeFlapping(marks, n.IsMarked(), faultID{Kind: nodeFlapping, Subject: subjectOfNode(n)})
 	switch {
 	case !n.Exists():
-	case n.Off:
-		patience := kubemodel.NodeGrace + nodeDown.pendingFor
+	case n.Off && n.IsMarked():
+		patience := nodeDown.pendingFor
 		switch {
 		case n.Cordoned:
 			patience = never
 		case n.Spot:
-			patience = kubemodel.NodeGrace + spotPatience
+			patience = spotPatience
 		}
-		o.fault(faultID{Kind: nodeDown, Subject: subjectOfNode(n)}).allowFor(patience)
+		marked := o.Length - marks.starts[len(marks.starts)-1]
+		o.fault(faultID{Kind: nodeDown, Subject: subjectOfNode(n)}).setGrade(gradeBy(marked, patience))
+	case n.Off: // Without a control plane, it goes on looking ready.
+		o.fault(faultID{Kind: nodeDown, Subject: subjectOfNode(n)})
+		o.observeMissing(n)
 	case o.SilentKubelets[n]:
-		o.fault(faultID{Kind: silentKubelet, Subject: subjectOfNode(n)}).allowFor(missingAfter + silentKubelet.pendingFor)
+		o.observeMissing(n).allowFor(missingAfter + silentKubelet.pendingFor)
 	}
 }
 
-func (o *observer) observeWorkload(w *kubemodel.Workload) {
-	pods := w.LivePods()
-	for _, p := range pods {
-		o.observePod(p)
-	}
-	if w.Stalled {
-		o.faultOf(w, stalledRollout).reportAfter(stalledRollout.pendingFor)
-	}
-	if w.LastJobFailed {
-		o.faultOf(w, failedJob).reportAfter(0)
-	}
-	if o.workloads[w] == nil {
-		o.workloads[w] = &workloadHistory{}
-	}
-	h := o.workloads[w]
-	o.observeRequests(w, pods, h)
-	// Rollcall does not judge the readiness of other kinds.
-	if slices.Contains([]kubemodel.Kind{kubemodel.Deployment, kubemodel.StatefulSet, kubemodel.DaemonSet}, w.Kind) {
-		o.observeOutage(w, pods, h)
-		o.observeLack(w, pods, h)
-	}
+// observeMissing records that a ready node has no samples. One alert counts all such nodes, so their times add up.
+func (o *observer) observeMissing(n *kubemodel.Node) *Fault {
+	f := o.fault(faultID{Kind: silentKubelet, Subject: subjectOfNode(n)})
+	f.setGrade(min(suspect, gradeBy(o.missing.extend(o.Length), silentKubelet.pendingFor)))
+	return f
 }
 
-func (o *observer) faultOf(w *kubemodel.Workload, kind *FaultKind) *Fault {
-	return o.fault(faultID{Kind: kind, Subject: subjectOfWorkload(w)})
-}
-
-func (o *observer) observePod(p *kubemodel.Pod) {
-	if p.Node == nil {
-		const patience = 10 * time.Minute
-		o.fault(faultID{Kind: unscheduled, Subject: subjectOfWorkload(p.Workload), Pod: p.Name}).allowFor(patience + unscheduled.pendingFor)
-		return
+// extend adds a moment to a span, and returns its length. It begins anew after a break that evaluations cannot miss.
+func (s *Span) extend(now time.Duration) time.Duration {
+	if now-s.To > earlyMargin {
+		s.From = now
 	}
-	if p.Node.Off && !p.HasStarted() {
-		o.fault(faultID{stranded, subjectOfWorkload(p.Workload), p.Name, p.Node.Name})
-	}
-	report := func(kind *FaultKind, delay time.Duration) {
-		if p.Node.Off { // The pod has not recovered, but its node's fault comes first.
-			delay = never
-		}
-		o.fault(faultID{kind, subjectOfWorkload(p.Workload), p.Name, p.Node.Name}).reportAfter(delay)
-	}
-	if p.Crashing {
-		report(crashLoop, loopTime+crashLoop.pendingFor)
-	}
-	if p.LacksImage() {
-		report(missingImage, missingImage.pendingFor)
-	}
-	scrapeFails := p.Behaviour.NoMetrics || kubemodel.UsualSamples+p.Behaviour.ExtraSeries > SampleLimit
-	switch {
-	case !o.Monitored[subjectOfWorkload(p.Workload)]:
-	case scrapeFails && p.HasStarted():
-		report(targetDown, targetDown.pendingFor)
-	case p.Crashing, p.LacksImage(): // Other alerts must report the pod, and a scrape may succeed between two crashes.
-		report(targetDown, never)
-	}
-}
-
-// observeRequests records that a workload fails its requests. The delay counts only while a pod serves any.
-func (o *observer) observeRequests(w *kubemodel.Workload, pods []*kubemodel.Pod, h *workloadHistory) {
-	isFaulty := func(p *kubemodel.Pod) bool { return p.Behaviour.ErrorShare > 0 }
-	if !slices.ContainsFunc(pods, func(p *kubemodel.Pod) bool { return isFaulty(p) && p.IsServing() }) {
-		h.withoutErrors = o.Length
-	}
-	if slices.ContainsFunc(pods, isFaulty) {
-		o.faultOf(w, failingRequests).setGrade(max(suspect, gradeBy(o.Length-h.withoutErrors, failingRequests.pendingFor)))
-	}
-}
-
-// observeLack records that a workload has fewer ready pods than it should.
-func (o *observer) observeLack(w *kubemodel.Workload, pods []*kubemodel.Pod, h *workloadHistory) {
-	const patience, patienceOfRollout = 15 * time.Minute, 10 * time.Minute
-	needed := o.neededPods(w)
-	isSettling := w.Kind != kubemodel.Deployment && o.Cluster.Since(w.Changed) < settleTime
-	if countPods(pods, (*kubemodel.Pod).IsServing) >= needed || w.HasDeadline || isSettling {
-		h.excused = o.Length
-	}
-	if countPods(pods, servesSteadily) >= needed {
-		return
-	}
-	f := o.faultOf(w, lacksPods)
-	if o.Length-h.lacked.To > earlyMargin {
-		h.lacked.From = o.Length
-	}
-	h.lacked.To = o.Length
-	lasted := h.lacked.To - h.lacked.From
-	switch {
-	case o.Length-h.excused >= patience:
-		f.setGrade(overdue)
-	case w.HasDeadline:
-	case w.RollingOut && w.Kind != kubemodel.Deployment:
-		f.setGrade(min(suspect, gradeBy(lasted, patienceOfRollout)))
-	default:
-		f.setGrade(min(suspect, gradeBy(lasted, patience)))
-	}
-}
-
-// neededPods returns how many ready pods a workload needs. A Deployment may lack a tenth, and a DaemonSet the pods of nodes that are off.
-func (o *observer) neededPods(w *kubemodel.Workload) int {
-	switch w.Kind {
-	case kubemodel.Deployment:
-		return w.Replicas - w.Replicas/10
-	case kubemodel.DaemonSet:
-		return len(slices.DeleteFunc(slices.Clone(o.Cluster.Nodes), func(n *kubemodel.Node) bool { return n.Off }))
-	default:
-		return w.Replicas
-	}
-}
-
-// servesSteadily reports whether a pod serves, and not only until its next crash.
-func servesSteadily(p *kubemodel.Pod) bool { return p.IsServing() && p.Behaviour.CrashAfter == 0 }
-
-func countPods(pods []*kubemodel.Pod, counts func(*kubemodel.Pod) bool) (n int) {
-	for _, p := range pods {
-		if counts(p) {
-			n++
-		}
-	}
-	return n
+	s.To = now
+	return s.To - s.From
 }

@@ -13,6 +13,8 @@ const (
 	startPatience  = 10 * time.Minute
 	// rolloutLag is how long after the start of an outage a rollout may begin, and still count as its cause.
 	rolloutLag = time.Minute
+	// replacementTime is how long a database may have no pod at all.
+	replacementTime = 30 * time.Second
 )
 
 // An outage is a time in which no pod of a workload serves steadily. Its flags stay set until it ends.
@@ -24,14 +26,22 @@ type outage struct {
 	isStart bool
 	// lostNode is set if a pod's node is off, and mayMove if Kubernetes is then expected to replace the pod.
 	lostNode, mayMove bool
-	// isBroken is set if the workload cannot become ready by itself, and hasFailed once a container shows that.
-	isBroken, hasFailed bool
+	// isBroken is set if the workload cannot become ready by itself, and isNeglected if the control plane or Rollcall has failed during the outage.
+	isBroken, isNeglected bool
+	// hasFailed is set only while a container shows a defect.
+	hasFailed bool
 	// overdueFor is how long the outage has been overdue. Once its message is due, only a ready pod ends it.
 	overdueFor time.Duration
 }
 
 func (o *observer) observeOutage(w *kubemodel.Workload, pods []*kubemodel.Pod, h *workloadHistory) {
 	isWanted := w.Replicas > 0 || w.Kind == kubemodel.DaemonSet
+	if slices.ContainsFunc(w.Pods, func(p *kubemodel.Pod) bool { return !p.IsDeleted() || (p.Node != nil && p.Node.Off) }) {
+		h.hadPod = o.Length
+	}
+	if w.Kind == database && o.Length-h.hadPod > replacementTime { // It looks hibernated.
+		isWanted = false
+	}
 	if !isWanted || slices.ContainsFunc(pods, servesSteadily) {
 		h.wasUp = isWanted
 		h.outage = nil
@@ -40,35 +50,66 @@ func (o *observer) observeOutage(w *kubemodel.Workload, pods []*kubemodel.Pod, h
 	if h.outage == nil {
 		h.outage = &outage{began: o.Cluster.Now, isStart: !h.wasUp}
 	}
-	h.outage.update(w, o.Cluster.Now)
+	h.outage.update(w, o.Cluster)
+	if isCustom(w.Kind) && o.isRestarting() {
+		h.outage.forget()
+	}
 	f := o.faultOf(w, noReadyPod)
+	// Without controllers, a lost node looks ready, and the desired number of these kinds stays as it was.
+	f.needsControllers = h.outage.lostNode || (w.Prefers != nil && w.Prefers.Off) || w.Kind == daemonSet || w.Kind == rollout
 	f.setGrade(h.outage.grade(w, pods, o.Cluster.Now))
 	if slices.ContainsFunc(pods, (*kubemodel.Pod).IsServing) {
 		f.Breaks = withMoment(f.Breaks, o.Length)
 	}
 }
 
-func (o *outage) update(w *kubemodel.Workload, now time.Time) {
-	if !slices.ContainsFunc(w.Pods, (*kubemodel.Pod).IsServing) {
+func (o *outage) update(w *kubemodel.Workload, c *kubemodel.Cluster) {
+	now := c.Now
+	o.isNeglected = o.isNeglected || c.Stopped[kubemodel.Scheduler] || c.Stopped[kubemodel.ControllerManager]
+	// Only its controller shows that such a workload should start.
+	isUnseen := o.isStart && c.Stopped[kubemodel.ControllerManager] && (w.Kind == daemonSet || w.Kind == rollout)
+	cannotMarkNodes := c.Stopped[kubemodel.ControllerManager] || !c.AcceptsWrites()
+	if cannotMarkNodes && slices.ContainsFunc(w.Pods, isOnUnmarkedNode) {
+		isUnseen = true
+		o.isNeglected = true
+	}
+	if !slices.ContainsFunc(w.Pods, (*kubemodel.Pod).IsServing) && !isUnseen {
 		o.downtime += kubemodel.Tick
 	}
-	mayStopAllPods := w.Kind != kubemodel.Deployment || w.Recreate
+	hasReplicaSets := w.Kind == deployment || w.Kind == rollout
+	mayStopAllPods := !hasReplicaSets || w.Recreate
 	if w.RollingOut && mayStopAllPods && now.Sub(o.began) <= rolloutLag {
 		o.isStart = true
 	}
 	o.isBroken = o.isBroken || w.Behaviour().Refused
+	o.hasFailed = false
 	for _, p := range w.Pods {
 		b := p.Behaviour
 		o.isBroken = o.isBroken || b.CrashAfter > 0 || b.Unready || b.BadImage
 		o.hasFailed = o.hasFailed || p.Crashing || p.LacksImage()
+		// Nothing shows why an operator has replaced a pod.
+		isReplacement := p.Created.Sub(o.began).Abs() <= rolloutLag
+		o.isStart = o.isStart || (w.Kind == database && isReplacement)
 		if p.Node == nil || !p.Node.Off {
 			continue
 		}
 		o.lostNode = true
 		o.isBroken = o.isBroken || (w.Recreate && w.RollingOut) // The rollout waits for the end of this pod.
 		isNodeGoing := p.Node.Spot || !p.Node.Exists()
-		o.mayMove = o.mayMove || w.Kind == kubemodel.Deployment || (w.Kind == kubemodel.StatefulSet && isNodeGoing)
+		o.mayMove = o.mayMove || hasReplicaSets || (w.Kind != daemonSet && isNodeGoing)
 	}
+}
+
+// forget begins the wait anew, because a new aggregator knows only the present pods of a custom workload.
+func (o *outage) forget() {
+	o.downtime = 0
+	o.isStart = true
+	o.isNeglected = true
+}
+
+// isOnUnmarkedNode reports whether a pod's node is off, but still looks ready.
+func isOnUnmarkedNode(p *kubemodel.Pod) bool {
+	return p.Node != nil && p.Node.Off && !p.Node.IsMarked()
 }
 
 // grade returns the present grade. An early alert about a broken workload is no false alarm.
@@ -78,7 +119,7 @@ func (o *outage) grade(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Ti
 	case g == overdue, o.overdueFor > messageDelay:
 		o.overdueFor += kubemodel.Tick
 		return overdue
-	case o.isBroken:
+	case o.isBroken, o.isNeglected:
 		return suspect
 	default:
 		return g
@@ -88,7 +129,7 @@ func (o *outage) grade(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Ti
 // patience returns the downtime that the manual allows.
 func (o *outage) patience(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) time.Duration {
 	isPlaceholder := w.Priority < 0 && !o.isBroken
-	if isPlaceholder || o.awaitsStartupProbes(w, pods, now) {
+	if isPlaceholder || w.Behaviour().Queued || o.awaitsStartupProbes(w, pods, now) {
 		return never
 	}
 	patience := outagePatience
@@ -108,7 +149,7 @@ func (o *outage) patience(w *kubemodel.Workload, pods []*kubemodel.Pod, now time
 func (o *outage) awaitsStartupProbes(w *kubemodel.Workload, pods []*kubemodel.Pod, now time.Time) bool {
 	isStarting := func(p *kubemodel.Pod) bool {
 		isNew := !p.Created.Before(o.began.Add(-rolloutLag))
-		return isNew && !p.HasStarted() && now.Sub(p.Created) < w.StartupProbe
+		return isNew && !p.HasStarted() && now.Sub(p.Scheduled()) < w.StartupProbe
 	}
 	return !o.hasFailed && len(pods) > 0 && countPods(pods, isStarting) == len(pods)
 }

@@ -65,6 +65,8 @@ type Fault struct {
 	Overdue []Span
 	// Breaks has the times in which the fault did not show, as when a crashing pod is ready.
 	Breaks []Span
+	// needsControllers is set if only the controllers can show this fault, although others of its kind need none.
+	needsControllers bool
 }
 
 type faultID struct {

@@ -40,7 +40,7 @@ func (s *scene) advance() {
 		return
 	}
 	next := s.steps[0]
-	waitsForAPI := s.Cluster.Stopped[kubemodel.APIServer] && !next.withoutAPI
+	waitsForAPI := !s.Cluster.AcceptsWrites() && !next.withoutAPI
 	if s.Length < s.lastStep+next.delay || waitsForAPI {
 		return
 	}
@@ -128,6 +128,9 @@ func (a *app) describe() string {
 	}
 	return text
 }
+
+// isCustom reports whether Rollcall knows a kind of workload only by its pods, and so cannot read its silences.
+func isCustom(kind kubemodel.Kind) bool { return kind == database || kind == rollout }
 
 func (a *app) rollOutHealthy() { a.RollOut(a.healthy) }
 

@@ -56,13 +56,17 @@ func NewStory(seed uint64, start time.Time) *Story {
 		Record: Record{Receivers: drawReceivers(random)}, Cluster: kubemodel.New(start.Add(-prehistory)),
 		Monitored: map[Subject]bool{}, SilentKubelets: map[*kubemodel.Node]bool{}, Aggregators: make([]AggregatorState, 1+random.IntN(2)), random: random,
 	}
-	s.observer = observer{Story: s, open: map[faultID]*Fault{}, workloads: map[*kubemodel.Workload]*workloadHistory{}}
+	s.observer = observer{
+		Story: s, open: map[faultID]*Fault{}, workloads: map[*kubemodel.Workload]*workloadHistory{},
+		nodes: map[*kubemodel.Node]*failureLog{}, unneeded: map[*FaultKind]time.Duration{},
+	}
 	s.Cluster.AddNode(kubemodel.NodeSpec{Name: "node-1"})
 	s.draw(nodeEvents, 1+random.IntN(2))
-	s.draw(ordinaryEvents, 5)
+	s.draw(ordinaryEvents, 6)
 	s.draw(failures, 4)
 	s.draw(failures, 2)
 	s.draw(troubles, random.IntN(3))
+	s.draw(controlPlaneEvents, random.IntN(2))
 	for s.Cluster.Now.Before(start) {
 		s.Cluster.Step()
 	}

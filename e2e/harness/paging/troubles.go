@@ -32,10 +32,8 @@ var troubles = []event{
 }
 
 func (s *scene) stopAPIServer(length time.Duration) {
-	s.after(s.minutes(3, 33), Subject{}, "loses its API server", func() { s.Cluster.Stopped[kubemodel.APIServer] = true })
-	s.steps = append(s.steps, step{
-		delay: length, text: "has its API server again", withoutAPI: true, do: func() { s.Cluster.Stopped[kubemodel.APIServer] = false },
-	})
+	s.stop(s.minutes(3, 33), kubemodel.APIServer)
+	s.start(length, kubemodel.APIServer)
 }
 
 func (s *scene) setAggregator(delay time.Duration, i int, state AggregatorState) {

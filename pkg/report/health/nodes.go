@@ -12,10 +12,10 @@ const spotPatience = 900
 // Nodes returns the current version of a node, or nil if it is unknown.
 type Nodes func(name string) *state.Object
 
-// AwaitsNodes reports whether the outage is of a DaemonSet whose pods are all on nodes that are not ready, are new, or have
-// only just returned. Such a fault is the node's. A pod that does not exist is a fault of the DaemonSet.
+// AwaitsNodes reports whether the outage is of a DaemonSet or of static pods, and all pods are on nodes that are not ready, are new,
+// or have only just returned. Such a fault is the node's. A pod that does not exist is a fault of the DaemonSet.
 func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
-	if o.history.Kind != state.KindDaemonSet || len(pods) == 0 {
+	if !o.isBoundToNodes() || len(pods) == 0 {
 		return false
 	}
 	if r := OfWorkload(o.history.Kind, o.history.Last()); r != nil && len(pods) < r.Desired {
@@ -36,6 +36,10 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 	return true
 }
 
+func (o *Outage) isBoundToNodes() bool {
+	return o.history.Kind == state.KindDaemonSet || o.history.Kind == state.KindStaticPod
+}
+
 // Moving reports whether the outage is of a workload that has lost its nodes, and may still end by itself. pods includes
 // the pods that have been deleted during the outage.
 func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
@@ -46,7 +50,7 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 	for _, pod := range pods {
 		isReplacement := pod.Created >= o.Since
 		hasFailedAgain := pod.Deleting == 0 && hasFailed(pod)
-		if o.replacesPodsOf(nodes(pod.Pod.Node)) {
+		if o.replaces(pod, nodes(pod.Pod.Node)) {
 			hasLostPod = true
 		} else if !isReplacement || hasFailedAgain {
 			return false
@@ -55,18 +59,18 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 	return hasLostPod
 }
 
-// replacesPodsOf reports whether Kubernetes is going to replace the workload's pods on a node. For a Deployment, it does so
-// 5 minutes after the node was lost, by default. For a StatefulSet, it waits until the Node is deleted.
+// replaces reports whether Kubernetes is going to replace a pod on a node. For a ReplicaSet, it does so 5 minutes after the
+// node was lost, by default. A StatefulSet waits until the Node is deleted, and so may any other owner.
 // A node that has returned during the outage still counts, because its pods or their replacements must start.
-func (o *Outage) replacesPodsOf(node *state.Object) bool {
+func (o *Outage) replaces(pod, node *state.Object) bool {
 	wasLost := IsLost(node) || o.sawReturnOf(node)
-	switch o.history.Kind {
-	case state.KindDeployment:
-		return wasLost
-	case state.KindStatefulSet:
-		return wasLost && (node.Deleting != 0 || isSpot(node))
-	default:
+	switch {
+	case !wasLost, o.isBoundToNodes():
 		return false
+	case o.history.Kind == state.KindDeployment, replicaSetOf(pod) != "":
+		return true
+	default:
+		return node.Deleting != 0 || isSpot(node)
 	}
 }
 

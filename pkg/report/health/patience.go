@@ -16,8 +16,14 @@ func (o *Outage) Excuse(pods []*state.Object, nodes Nodes) string {
 	switch {
 	case o.AwaitsNodes(pods, nodes):
 		return "the nodes of its pods are not ready, or only just"
+	case len(pods) == 0 && o.isStart() && o.history.Last().Resource.Value("kube_deployment_spec_paused") == 1:
+		return "its workload has been paused before its start"
 	case len(live) == 0 || slices.ContainsFunc(live, hasFailed):
 		return ""
+	case o.isStart() && all(live, IsHeldBack):
+		return "a scheduling gate or a custom scheduler holds its pods back"
+	case o.Seconds < startPatience && all(live, o.isFromOperator):
+		return "its operator has replaced its pods, which are starting"
 	case all(live, o.isWaitingPlaceholder):
 		return "its pods have a negative priority, and wait for room"
 	case o.Seconds >= maxPatience:
@@ -46,6 +52,20 @@ func hasFailed(pod *state.Object) bool {
 		isStuck := !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, c.Waiting)
 		return c.Restarts > 0 || hasError || isStuck
 	})
+}
+
+// IsHeldBack reports whether a pod waits for a node on purpose. A custom scheduler gives a reason if it finds no node.
+func IsHeldBack(pod *state.Object) bool {
+	reason := state.ConditionOf(pod.Pod.Conditions, "PodScheduled").Reason
+	isQueued := reason == "" && pod.Pod.Spec.CustomScheduling
+	return pod.Pod.Node == "" && (reason == "SchedulingGated" || isQueued)
+}
+
+// isFromOperator reports whether an owner whose object is not recorded has created a pod at the start of the outage. Nothing
+// shows whether that is a rollout, which may stop all pods.
+func (o *Outage) isFromOperator(pod *state.Object) bool {
+	isNew := pod.Created >= o.Since-maxBreak && pod.Created <= o.Since+maxBreak
+	return isNew && !slices.Contains(Kinds(), o.history.Kind) && replicaSetOf(pod) == ""
 }
 
 // isWaitingPlaceholder reports whether a pod is meant to be preempted, and has no node or has only just got one.

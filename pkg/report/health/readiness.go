@@ -36,27 +36,27 @@ func (r *Readiness) String() string {
 }
 
 // metrics names the samples of a kind of workload. existing includes the additional pods of a rollout.
-type metrics struct{ desired, ready, existing, generation string }
+type metrics struct{ desired, ready, existing, generation, observed string }
 
 func metricsOf(kind state.Kind) metrics {
 	switch kind {
 	case state.KindDeployment:
 		return metrics{
 			"kube_deployment_spec_replicas", "kube_deployment_status_replicas_ready",
-			"kube_deployment_status_replicas", "kube_deployment_metadata_generation",
+			"kube_deployment_status_replicas", "kube_deployment_metadata_generation", "kube_deployment_status_observed_generation",
 		}
 	case state.KindStatefulSet:
 		return metrics{
 			"kube_statefulset_replicas", "kube_statefulset_status_replicas_ready",
-			"kube_statefulset_status_replicas", "kube_statefulset_metadata_generation",
+			"kube_statefulset_status_replicas", "kube_statefulset_metadata_generation", "kube_statefulset_status_observed_generation",
 		}
 	case state.KindDaemonSet:
 		return metrics{
 			"kube_daemonset_status_desired_number_scheduled", "kube_daemonset_status_number_ready",
-			"kube_daemonset_status_current_number_scheduled", "kube_daemonset_metadata_generation",
+			"kube_daemonset_status_current_number_scheduled", "kube_daemonset_metadata_generation", "kube_daemonset_status_observed_generation",
 		}
-	default:
-		return metrics{}
+	default: // Only the versions of [CountedByPods] have these.
+		return metrics{desired: "desired", ready: "ready"}
 	}
 }
 

@@ -104,13 +104,12 @@ func (w *Workload) IsOutageImpending() bool {
 		return w.Controller.Deleting == 0
 	}
 	runsForever := func(pod *state.Object) bool { return pod.Pod.Spec.RestartPolicy == "Always" }
-	return w.Kind != state.KindPod && slices.ContainsFunc(w.Pods, runsForever)
+	return w.Kind != state.KindPod && (w.isOfReplicaSets() || slices.ContainsFunc(w.Pods, runsForever))
 }
 
-// mayWaitForever reports whether a pod has no node because it is a placeholder, or because a scheduling gate holds it.
+// mayWaitForever reports whether a pod has no node because it is a placeholder, or is held back.
 func mayWaitForever(pod *state.Object) bool {
-	isGated := state.ConditionOf(pod.Pod.Conditions, "PodScheduled").Reason == "SchedulingGated"
-	return pod.Pod.Node == "" && (pod.Pod.Spec.LowPriority || isGated)
+	return IsHeldBack(pod) || (pod.Pod.Node == "" && pod.Pod.Spec.LowPriority)
 }
 
 // A Schedule is the state of a CronJob. Its times are in Unix seconds, or 0.

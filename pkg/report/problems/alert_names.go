@@ -12,6 +12,12 @@ func AlertsOf(t Type) []string {
 	switch t {
 	case NodeNotReady:
 		return append(notReadyAlerts(), "KubeletInstanceUnreachable")
+	case NodeFlapping:
+		return []string{runningAlerts[t], "KubeNodeReadinessFlapping"}
+	case PodsRefused:
+		return slices.Concat([]string{runningAlerts[t]}, AlertsOf(NoReadyPod))
+	case CronJobOverdue:
+		return []string{runningAlerts[t]}
 	case NodeMissing:
 		return []string{"KubeNodeUnreachable", "KubeletInstanceUnreachable"}
 	case NodeHot:

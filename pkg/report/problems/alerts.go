@@ -79,8 +79,10 @@ type Alerting struct {
 
 // totals has the built-in alerts that name no object, because they count the problems of a type.
 var totals = map[Type]string{
-	Pending: "PodsUnschedulable", NodeMissing: "RollcallNodesMissing", Retention: "RollcallRetentionAtRisk",
+	Pending: "PodsUnschedulable", NodeMissing: NodesMissingAlert, Retention: "RollcallRetentionAtRisk",
 	APIServerDown: "APIServerDown", CutOff: "RollcallAggregatorCutOff", WatchFailing: "RollcallWatchFailing",
+	APIServerFlapping: runningAlerts[APIServerFlapping], WritesRefused: runningAlerts[WritesRefused],
+	ControllersStalled: runningAlerts[ControllersStalled], SchedulerStalled: runningAlerts[SchedulerStalled],
 }
 
 // withAlerts adds some firing alerts to grouped problems. An alert that reports the same as an entry

@@ -62,7 +62,7 @@ func (f *Facts) workloadsOfParts() map[owner][]owner {
 // workloadsOf returns the workloads that a problem concerns. parts is the result of [Facts.workloadsOfParts].
 func (f *Facts) workloadsOf(p *Problem, parts map[owner][]owner) []owner {
 	object := owner{p.Namespace, state.Owner{Kind: p.Kind, Name: p.Name}}
-	mayHaveNoPod := p.Autoscaler != "" || p.Kind == state.KindJob || p.Kind == state.KindCronJob || slices.Contains(health.Kinds(), p.Kind)
+	mayHaveNoPod := p.Autoscaler != "" || p.Kind == state.KindJob || p.Kind == state.KindCronJob || slices.Contains(health.Kinds(), p.Kind) || f.historyOf(object) != nil
 	switch {
 	case p.Workload.Name != "":
 		return []owner{{p.Namespace, p.Workload}}

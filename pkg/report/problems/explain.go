@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -42,7 +43,7 @@ func Explain(alert string, versions []*state.Object, part string) Explanation {
 		return explainPod(alert, o, part)
 	case o.Node != nil:
 		return explainNode(alert, o.Node, part)
-	case slices.Contains(stuckRollouts(), alert) && hasRefusedPods(o):
+	case slices.Contains(stuckRollouts(), alert) && health.HasRefusedPods(o):
 		return Explanation{Text: podsRefused}
 	case slices.Contains(stuckRollouts(), alert) && len(o.Resource.Images) > 0:
 		return Explanation{Text: "The images of the new pods are " + strings.Join(o.Resource.Images, ", ") + "."}

@@ -12,15 +12,6 @@ import (
 
 const podsRefused = "The API server refuses its new pods, for example because of a quota or an admission webhook. Its events have the reason."
 
-// hasRefusedPods reports whether the controller of a Deployment reports that it cannot create pods.
-func hasRefusedPods(workload *state.Object) bool {
-	return slices.ContainsFunc(workload.Resource.Samples, func(s state.Sample) bool {
-		condition, _ := s.Labels.Get("condition")
-		status, _ := s.Labels.Get("status")
-		return condition == "ReplicaFailure" && status == "true" && s.Value == 1
-	})
-}
-
 // ExplainOutage returns a sentence with the cause for which no pod of a workload is ready, or "" if its pods show none.
 // pods has the unfinished pods by their names.
 func ExplainOutage(workload *state.Object, pods map[string]*state.Object, nodes health.Nodes) string {
@@ -36,8 +27,10 @@ func ExplainOutage(workload *state.Object, pods map[string]*state.Object, nodes 
 	}
 	refused := ""
 	switch {
-	case hasRefusedPods(workload):
+	case health.HasRefusedPods(workload):
 		refused = podsRefused
+	case len(pods) == 0 && health.HasOutdatedStatus(workload):
+		refused = "It has no pods, but its status still counts them, so the controllers of Kubernetes may not be acting."
 	case len(pods) == 0:
 		refused = "It has no pods. If the API server refuses them, its events have the reason."
 	}
@@ -64,6 +57,9 @@ func whyFailing(name string, pod *state.Object) string {
 
 // whyWaiting returns a sentence about a pod that has no node or is not ready, or "".
 func whyWaiting(name string, pod *state.Object) string {
+	if pod.Pod.Node == "" && len(pod.Pod.Conditions) == 0 {
+		return "Pod " + name + " has no node, and no scheduler has handled it."
+	}
 	if pod.Pod.Node == "" {
 		return "Pod " + name + " has no node."
 	}

@@ -43,10 +43,13 @@ type Facts struct {
 	Autoscalers []state.History
 	// UnwatchedKinds lists the kinds that these lack.
 	UnwatchedKinds []state.Kind
+	// Running is nil unless those checks run. It has only what the caller may see.
+	Running *RunningFindings
 	// Kills are the OOM kills in the change logs. The current pods may show them again, and newer ones.
 	Kills []events.Event
-	// Missing lists the nodes without a sample of the newest slot.
-	Missing []coverage.Missing
+	// Missing lists the nodes without a sample of the newest slot, if MissingIsKnown is set.
+	Missing        []coverage.Missing
+	MissingIsKnown bool
 	// Loads, Memory and Volumes are the newest samples. Those below [Full] may be omitted.
 	Loads   []Load
 	Memory  []Memory
@@ -75,7 +78,7 @@ type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
 var checks = []func(*Facts) []Problem{
-	nodesNotReady, nodesMissing, failingPods, noReadyPods, failingRequests, badRollouts, oomKills, troubledAutoscalers,
+	nodesNotReady, nodesMissing, failingPods, noReadyPods, stuckObjects, failingRequests, badRollouts, oomKills, troubledAutoscalers,
 	fullVolumes, nearLimits, leaks, throttled, hotNodes,
 }
 
@@ -89,7 +92,8 @@ func Find(f *Facts, limit int) List {
 		holdStates(all)
 	}
 	all = append(all, slices.DeleteFunc(shortages(f), isOther)...)
-	all = withAlerts(f, f.Alerts, append(all, f.APIServer.problems(f.Now)...), selects) // They concern any selection.
+	all = slices.Concat(all, f.APIServer.problems(f.Now), f.runningProblems(true)) // They concern any selection.
+	all = withAlerts(f, f.Alerts, all, selects)
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++

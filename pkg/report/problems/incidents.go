@@ -20,8 +20,8 @@ type incident struct {
 	workload owner
 	// ofPods has the crash loops, and the pods that cannot start or are pending.
 	ofPods []*Problem
-	// down, failing and rollout may be nil.
-	down, failing, rollout *Problem
+	// refused, down, failing and rollout may be nil.
+	refused, down, failing, rollout *Problem
 	// withoutMetrics has the autoscalers that lack their metrics.
 	withoutMetrics []*Problem
 }
@@ -70,6 +70,8 @@ func incidentsOf(all []Problem) (incidents []*incident) {
 		case p.Type == CrashLoop, p.Type == CannotStart, p.Type == Pending:
 			in := incidentOf(p)
 			in.ofPods = append(in.ofPods, p)
+		case p.Type == PodsRefused:
+			incidentOf(p).refused = p
 		case p.Type == NoReadyPod:
 			incidentOf(p).down = p
 		case p.Type == FailingRequests:
@@ -107,6 +109,9 @@ func (in *incident) causeInPods(f *Facts, effect *Problem) (cause *Problem, isDo
 		if in.down != nil || p.Count >= len(f.podsOf(in.workload)) {
 			return p, true
 		}
+	}
+	if in.refused != nil && in.down != nil {
+		return in.refused, true
 	}
 	for _, p := range in.ofPods {
 		if p.Type == CrashLoop && f.beganWith(p, effect) {

@@ -3,6 +3,7 @@ package problems
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -49,6 +50,9 @@ func leaving(node *state.Object) bool {
 	return node.Deleting != 0 || slices.ContainsFunc(node.Node.Taints, func(t state.Taint) bool { return slices.Contains(RemovalTaints(), t.Key) })
 }
 
+// IsUnderMaintenance reports whether a node is cordoned, or is being removed on purpose.
+func IsUnderMaintenance(node *state.Object) bool { return node.Node.Unschedulable || leaving(node) }
+
 // nodesNotReady reports a cordoned node only as a warning, because it is probably under maintenance.
 func nodesNotReady(f *Facts) (all []Problem) {
 	for name, node := range f.Nodes {
@@ -91,7 +95,9 @@ func replacedAgents(f *Facts) map[string]bool {
 func nodesMissing(f *Facts) (all []Problem) {
 	replaced := replacedAgents(f)
 	for _, m := range f.Missing {
-		if m.Outcome == coverage.Stale || m.Outcome == coverage.Canceled { // An agent that restarts is stale.
+		// An agent that restarts is stale. For a new aggregator, so is one whose kubelet has failed long ago.
+		isBrieflyStale := m.Outcome == coverage.Stale && m.Age < agentStart*time.Second
+		if isBrieflyStale || m.Outcome == coverage.Canceled {
 			continue
 		}
 		// A new aggregator has no values that could be stale. An agent that is evicted repeatedly always has a new pod.
@@ -106,6 +112,9 @@ func nodesMissing(f *Facts) (all []Problem) {
 				continue
 			}
 			p.Severity, p.Detail = Warning, fmt.Sprintf("The node has no recent samples (%s), but Kubernetes does not report it as down.", m.Outcome)
+			if f.Running.FreezesNodes() {
+				p.Detail += " " + NodesAreFrozen
+			}
 		}
 		p.Since = m.DownSince
 		all = append(all, p)

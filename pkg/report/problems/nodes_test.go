@@ -2,6 +2,7 @@ package problems
 
 import (
 	"testing"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -33,5 +34,16 @@ func TestAgentHasTimeToRestart(t *testing.T) {
 				t.Errorf("the node is reported as missing: %t, want %t", got, c.isProblem)
 			}
 		})
+	}
+}
+
+func TestStaleNodeIsMissingOnceItsAgentHasHadTime(t *testing.T) {
+	for age, want := range map[time.Duration]int{45 * time.Second: 0, 12 * time.Minute: 1} {
+		f := &Facts{Now: now, Pods: map[Name]*state.Object{}, Nodes: map[string]*state.Object{}}
+		f.node("n1", "True", 9000)
+		f.Missing = []coverage.Missing{{Node: "n1", Outcome: coverage.Stale, Age: age}}
+		if got := Find(f, 10).Counts[NodeMissing]; got != want {
+			t.Errorf("with samples that are %v old, %d nodes are missing, want %d", age, got, want)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -63,7 +64,7 @@ func failingPods(f *Facts) (all []Problem) {
 			}
 		}
 		if len(all) == before && o.Pod.Phase == "Pending" {
-			if p, ok := pending(f.Now, name, o); ok {
+			if p, ok := pending(f.Now, name, o); ok && !f.explainsPending(&p) {
 				all = append(all, p)
 			}
 		}
@@ -174,8 +175,7 @@ func cannotStart(now int64, name Name, o *state.Object, c *state.ContainerStatus
 	return p, true
 }
 
-// pending returns the problem of a pending pod that has waited too long. A pod with a scheduling gate
-// waits on purpose.
+// pending returns the problem of a pending pod that has waited too long, and not on purpose.
 func pending(now int64, name Name, o *state.Object) (Problem, bool) {
 	scheduled := state.ConditionOf(o.Pod.Conditions, "PodScheduled")
 	p := aboutPod(name, o, "", Pending, Warning)
@@ -192,7 +192,7 @@ func pending(now int64, name Name, o *state.Object) (Problem, bool) {
 		}
 	}
 	p.weight = float64(now - p.Since)
-	return p, now-p.Since >= patience && p.Reason != "SchedulingGated"
+	return p, now-p.Since >= patience && !health.IsHeldBack(o)
 }
 
 // scheduledAt returns when a pod got its node, in Unix seconds.

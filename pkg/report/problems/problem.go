@@ -5,6 +5,7 @@
 //	nodes.go        node_not_ready, node_missing, node_hot
 //	pods.go         crash_loop, cannot_start, pending
 //	workloads.go    no_ready_pod, autoscaler_failing, autoscaler_at_maximum
+//	running.go      the problems of the control plane, node_flapping, pods_refused and cronjob_overdue, which aggregator/running finds
 //	requests.go     failing_requests
 //	rollouts.go     bad_rollout
 //	memory.go       oom_kill, near_memory_limit
@@ -33,10 +34,20 @@ const (
 	APIServerDown Type = "api_server_down"
 	// CutOff means that the aggregator which responds cannot reach the API server, although another one can.
 	CutOff Type = "cut_off"
+	// APIServerFlapping means that the API server keeps failing and recovering.
+	APIServerFlapping Type = "api_server_flapping"
+	// WritesRefused means that the API server is ready, but fails to store what Rollcall writes.
+	WritesRefused Type = "writes_refused"
+	// ControllersStalled means that the statuses of workloads no longer follow their objects or their pods.
+	ControllersStalled Type = "controllers_stalled"
+	// SchedulerStalled means that new pods get neither a node nor a reason.
+	SchedulerStalled Type = "scheduler_stalled"
 	// WatchFailing means that some kinds of objects cannot be watched, although the API server is reachable.
 	WatchFailing Type = "watch_failing"
 	// NodeNotReady means that Kubernetes reports a node as not ready.
 	NodeNotReady Type = "node_not_ready"
+	// NodeFlapping means that a node keeps losing its readiness.
+	NodeFlapping Type = "node_flapping"
 	// NodeMissing means that a node has no recent samples.
 	NodeMissing Type = "node_missing"
 	// CrashLoop means that a container keeps ending and being restarted.
@@ -53,6 +64,10 @@ const (
 	CannotStart Type = "cannot_start"
 	// Pending means that a pod has waited too long for a node, or for its start on one.
 	Pending Type = "pending"
+	// PodsRefused means that the API server refuses the new pods of a workload.
+	PodsRefused Type = "pods_refused"
+	// CronJobOverdue means that the Job of a CronJob hangs, has no pod, or was not created.
+	CronJobOverdue Type = "cronjob_overdue"
 	// AutoscalerFailing means that the autoscaler of a workload cannot get its metric, or cannot scale.
 	AutoscalerFailing Type = "autoscaler_failing"
 	// AutoscalerAtMaximum means that the autoscaler of a workload needs more pods than it may have.
@@ -75,8 +90,9 @@ const (
 
 // Types lists all types, the worst first.
 var Types = []Type{
-	APIServerDown, CutOff, WatchFailing, NodeNotReady, NodeMissing, CrashLoop, NoReadyPod, FailingRequests, BadRollout, OOMKill,
-	CannotStart, Pending, AutoscalerFailing, AutoscalerAtMaximum, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
+	APIServerDown, CutOff, APIServerFlapping, WritesRefused, ControllersStalled, SchedulerStalled, WatchFailing,
+	NodeNotReady, NodeFlapping, NodeMissing, CrashLoop, NoReadyPod, FailingRequests, BadRollout, OOMKill, CannotStart, Pending, PodsRefused, CronJobOverdue,
+	AutoscalerFailing, AutoscalerAtMaximum, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert,
 }
 
 // A Severity ranks a problem.
@@ -110,7 +126,8 @@ type Problem struct {
 	Count int `json:"count"`
 	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable. For [Retention], it is the [Limit].
 	Reason string `json:"reason,omitempty"`
-	// Detail describes the problem, and then its effects. Message is the text of a Warning event that explains the problem.
+	// Detail describes the problem, and then its effects. Message is the text of a Warning event that explains the problem,
+	// or the evidence for a failure of the control plane.
 	Detail  string `json:"detail"`
 	Message string `json:"message,omitempty"`
 	// Effects has the types of the problems that this one causes. They have no entries of their own.

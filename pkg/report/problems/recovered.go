@@ -4,7 +4,8 @@ import "slices"
 
 // StatesMayShowRecovery reports whether [Facts.Recovered] can be true of an alert. It needs no facts.
 func (a *Firing) StatesMayShowRecovery() bool {
-	return restsOnStates(a.Name) || a.Name == totals[APIServerDown]
+	_, isOfRunning := RunningTypeOf(a.Name)
+	return isOfRunning || restsOnStates(a.Name) || a.Name == totals[APIServerDown]
 }
 
 // Recovered reports for each of the alerts whether the states show that its fault is over. [Find] omits such an alert.
@@ -20,7 +21,7 @@ func (f *Facts) Recovered() []bool {
 		case f.hasRecovered(a):
 			// A pod in a crash loop is ready for moments, so the checks must agree. They read all pods, and run only once.
 			if entries == nil {
-				entries = byObject(merged(f, runChecks(f)))
+				entries = byObject(append(merged(f, runChecks(f)), f.runningProblems(true)...))
 			}
 			subject := f.problemOf(a)
 			recovered[i] = !slices.ContainsFunc(entries[ownerOf(&subject)], func(p *Problem) bool { return reports(a, *p) })

@@ -34,6 +34,9 @@ func (p *Problem) hold() {
 
 // wouldMissEnd reports whether the data of a built-in alert is missing now. Its rule notices that only later.
 func (f *Facts) wouldMissEnd(a Firing) bool {
+	if t, ok := RunningTypeOf(a.Name); ok {
+		return f.Running.IsUndecided(Identity{t, a.Object})
+	}
 	if a.Name == RequestsFailingAlert {
 		return f.requestsMayFail(a.Object)
 	}
@@ -84,6 +87,9 @@ func (f *Facts) hasRecovered(a Firing) bool {
 	if !a.Builtin {
 		return false
 	}
+	if t, ok := RunningTypeOf(a.Name); ok {
+		return !f.Running.IsUndecided(Identity{t, a.Object})
+	}
 	switch a.Name {
 	case WorkloadDownAlert, "DeploymentReplicasMissing", "StatefulSetReplicasMissing", "DaemonSetPodsMissing", "StatefulSetRolloutStuck", "DaemonSetRolloutStuck":
 		return f.workloadHasRecovered(a)
@@ -95,7 +101,9 @@ func (f *Facts) hasRecovered(a Firing) bool {
 	case "ContainerCrashLooping", "ContainerCannotStart", "PodStuckStarting":
 		pod := f.Pods[Name{a.Object.Namespace, a.Object.Name}]
 		isGone := pod == nil || pod.Deleting != 0 || pod.Pod.Finished()
-		return f.PodsAreCurrent && (isGone || containersRun(pod, a.Container))
+		return f.PodsAreCurrent && (isGone || containersRun(pod, a.Container) || failsDifferently(pod, a))
+	case NodesMissingAlert:
+		return f.MissingIsKnown && len(nodesMissing(f)) == 0
 	case "PodsUnschedulable":
 		return f.PodsAreCurrent && !f.hasUnscheduledPod(a.Object.Namespace)
 	default:
@@ -119,8 +127,8 @@ func (f *Facts) cronJobHasJustSucceeded(a Firing) bool {
 
 func (f *Facts) workloadHasRecovered(a Firing) bool {
 	h := f.historyOf(ownerOfAlert(a))
-	if h == nil {
-		return false
+	if h == nil { // An owner of another kind has a history for as long as it has pods.
+		return f.historiesByPods() != nil && !slices.Contains(health.Kinds(), a.Object.Kind)
 	}
 	readiness := health.OfWorkload(h.Kind, h.Last())
 	if readiness == nil {
@@ -155,6 +163,13 @@ func containersRun(pod *state.Object, name string) bool {
 		return (name == "" || c.Name == name) && c.Running == 0 && !hasSucceeded
 	}
 	return len(pod.Pod.Containers) > 0 && !slices.ContainsFunc(pod.Pod.Containers, isDown)
+}
+
+// failsDifferently reports whether a container that could not start has run since, as that of a pod with the same name may have.
+func failsDifferently(pod *state.Object, a Firing) bool {
+	c := statusOf(pod, a.Container)
+	hasRun := c.Terminated != nil || c.Waiting == "CrashLoopBackOff"
+	return a.Name == "ContainerCannotStart" && hasRun
 }
 
 func (f *Facts) hasUnscheduledPod(namespace string) bool {

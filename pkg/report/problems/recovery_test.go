@@ -71,6 +71,7 @@ func TestAlertsAfterARecovery(t *testing.T) {
 		"all pods are ready again":     {"StatefulSetReplicasMissing", workload, ready(2), false},
 		"a pod is still missing":       {"StatefulSetReplicasMissing", workload, ready(1), true},
 		"the container has started":    {"ContainerCannotStart", pod, runs, false},
+		"it has started and ended":     {"ContainerCannotStart", pod, func(f *Facts) { f.pod("cart-0", status{Terminated: ended("Error", 1, 1, 20)}) }, false},
 		"the container still waits":    {"ContainerCannotStart", pod, isCreated, true},
 		"the pod is gone":              {"ContainerCrashLooping", pod, nothing, false},
 		"the pod is unknown":           {"ContainerCrashLooping", pod, watchFails, true},

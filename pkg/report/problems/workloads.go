@@ -1,6 +1,9 @@
 package problems
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -53,10 +56,22 @@ func (f *Facts) outageOf(h *state.History) *health.Outage {
 	return outage
 }
 
-// noReadyPods lists the workloads that are down, the largest as the worst.
-func noReadyPods(f *Facts) (all []Problem) {
+// workloadHistories returns the history of each workload, as its pods show it if its status is absent or outdated.
+func (f *Facts) workloadHistories() []*state.History {
+	byPods := f.historiesByPods()
+	all := slices.Collect(maps.Values(byPods))
 	for i := range f.Workloads {
 		h := &f.Workloads[i]
+		if byPods[state.Ref{Kind: h.Kind, Namespace: h.Namespace, Name: h.Name}] == nil {
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// noReadyPods lists the workloads that are down, the largest as the worst.
+func noReadyPods(f *Facts) (all []Problem) {
+	for _, h := range f.workloadHistories() {
 		outage := f.outageOf(h)
 		if outage == nil || !outage.Overdue() || f.isExcused(h, outage) {
 			continue
@@ -133,10 +148,11 @@ func (f *Facts) scaleTarget(autoscaler Name) state.Owner {
 func (f *Facts) historyOf(object owner) *state.History {
 	if f.histories == nil {
 		f.histories = map[owner]*state.History{}
-		for _, all := range [][]state.History{f.Workloads, f.Autoscalers} {
-			for i := range all {
-				f.histories[ownerOfHistory(&all[i])] = &all[i]
-			}
+		for _, h := range f.workloadHistories() {
+			f.histories[ownerOfHistory(h)] = h
+		}
+		for i := range f.Autoscalers {
+			f.histories[ownerOfHistory(&f.Autoscalers[i])] = &f.Autoscalers[i]
 		}
 	}
 	return f.histories[object]

@@ -18,6 +18,10 @@ import { warning } from './warnings.js';
 const labels = {
   api_server_down: 'API server down',
   cut_off: 'Cut off',
+  api_server_flapping: 'API server flapping',
+  writes_refused: 'Writes refused',
+  controllers_stalled: 'Controllers stalled',
+  scheduler_stalled: 'Scheduler stalled',
   watch_failing: 'Watch failing',
   crash_loop: 'Crash loop',
   no_ready_pod: 'No ready pod',
@@ -26,6 +30,8 @@ const labels = {
   oom_kill: 'OOM kill',
   cannot_start: 'Cannot start',
   pending: 'Pending',
+  pods_refused: 'Pods refused',
+  cronjob_overdue: 'CronJob overdue',
   autoscaler_failing: 'Autoscaler failing',
   autoscaler_at_maximum: 'Autoscaler at maximum',
   near_memory_limit: 'Near memory limit',
@@ -35,6 +41,7 @@ const labels = {
   node_hot: 'Hot node',
   node_missing: 'Node missing',
   node_not_ready: 'Node not ready',
+  node_flapping: 'Node flapping',
   retention: 'Retention',
   alert: 'Alert',
 };

@@ -68,11 +68,13 @@ export const isWorkload = ({ kind, namespace }) => Boolean(kind && namespace && 
  * @returns {Labels} the labels that its series have
  */
 export function labelsOf({ kind = '', namespace, name }, workloadLabels) {
-  if (workloadLabels && namespace && name && isWorkload({ kind, namespace })) {
-    const [kindLabel, nameLabel] = workloadLabels;
+  const label = kindLabels.get(kind);
+  // Only Rollcall's own series name a custom workload.
+  const ownLabels = workloadLabels ?? (label ? undefined : ['workload_kind', 'workload']);
+  if (ownLabels && namespace && name && isWorkload({ kind, namespace })) {
+    const [kindLabel, nameLabel] = ownLabels;
     return { namespace, [kindLabel]: kind, [nameLabel]: name };
   }
-  const label = kindLabels.get(kind);
   return { ...(namespace && { namespace }), ...(label && name && { [label]: name }) };
 }
 

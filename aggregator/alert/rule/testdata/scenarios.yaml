@@ -627,6 +627,30 @@
   - 'APIServerDown{} 2-11'
   - 'RollcallAggregatorCutOff{aggregator="a"} 22-31'
   - 'RollcallWatchFailing{resource="pods"} 42-55'
+- name: the checks of what runs find each of their problems for ten minutes
+  series: |
+    rollcall_check_failing{check="api_server_flapping"} _x9 1x9
+    rollcall_check_failing{check="writes_refused"} _x9 1x9
+    rollcall_check_failing{check="controllers_stalled"} _x9 1x9
+    rollcall_check_failing{check="scheduler_stalled"} _x9 1x9
+    rollcall_check_failing{check="node_flapping", node="n1"} _x9 1x9
+    rollcall_check_failing{check="pods_refused", namespace="shop", workload_kind="Rollout", workload="web"} _x9 1x9
+    rollcall_check_failing{check="cronjob_overdue", namespace="shop", workload_kind="CronJob", workload="backup"} _x9 1x9
+  fires:
+  - 'APIServerFlapping{} 9-24'
+  - 'APIServerRefusesWrites{} 9-21'
+  - 'ControllersStalled{} 9-21'
+  - 'CronJobOverdue{namespace="shop", workload="backup", workload_kind="CronJob"} 9-21'
+  - 'NodeFlapping{node="n1"} 9-24'
+  - 'PodsRefused{namespace="shop", workload="web", workload_kind="Rollout"} 9-21'
+  - 'SchedulerStalled{} 9-21'
+- name: a database has no ready pod, and a StatefulSet has one although its status says otherwise
+  series: |
+    rollcall_workload_down{namespace="shop", workload_kind="Cluster", workload="db"} _x9 1x9
+    rollcall_workload_down{namespace="shop", workload_kind="StatefulSet", workload="cart"} 0x9
+    kube_statefulset_replicas{namespace="shop", statefulset="cart"} 1x9
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="cart"} 0x8 1
+  fires: ['WorkloadDown{namespace="shop", workload="db", workload_kind="Cluster"} 11-20']
 - name: the API server restarts
   series: |
     rollcall_apiserver_down 0 1x1 0x177

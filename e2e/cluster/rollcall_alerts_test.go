@@ -33,6 +33,7 @@ const (
 // The alerts that TestAlerts causes.
 const (
 	crashLoop, oomKill, stuckRollout, deadNode = "ContainerCrashLooping", "ContainerOOMKilled", "DeploymentRolloutStuck", "NodeNotReady"
+	workloadDown                               = "WorkloadDown"
 	// These are in testdata/alerts.yaml.
 	resident, seesNamespace, seesNodes = "ResidentUsesMemory", "SeesNamespace", "SeesNodes"
 	// This one is in testdata/silences.yaml.
@@ -46,7 +47,7 @@ const (
 // A tenant has silenced a further alert. Its direct message must wait for the end of the silence, although both
 // aggregators are killed meanwhile. Alertmanager gets the alert at once.
 //
-// Finally, the API server is down for five minutes; see [drill.outage].
+// Finally, the API server is down for five minutes; see [drill.outage]. Then the controllers are; see [drill.neglect].
 func TestAlerts(t *testing.T) {
 	needAlertmanager(t)
 	c := startCluster(t, cluster.Config{Nodes: 3, DefaultTokenCache: true, Images: build.Choice{Tags: []string{oldTag}}},
@@ -98,12 +99,16 @@ func TestAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.await(resolved, resident, stuckRollout, deadNode, crashLoop, oomKill)
+	if len(direct.named(workloadDown)) > 0 {
+		d.await(resolved, workloadDown)
+	}
 	d.checkHeldBack(direct, silenceEnds)
 	d.silenceInCluster()
 	d.pass(killInterval) // A duplicate would arrive in this time.
 	t.Logf("aggregators were killed %d times", d.kills)
 	d.checkMessages()
 	d.outage()
+	d.neglect()
 }
 
 // A drill is a cluster whose aggregators are killed in turn while the test waits for messages.
@@ -317,7 +322,9 @@ func (d *drill) checkMessages() {
 			alwaysFiring := n.name() == watchdog && n.Status == firing
 			// The stuck rollout causes this one, too, if it lasts for 12 minutes.
 			unschedulable := n.name() == "PodsUnschedulable" && n.Labels["namespace"] == "shop"
-			isCaused := slices.Contains(caused, n.name()) || n.isAboutSeesNodes()
+			// The crashing pod causes this one if it has been ready for a moment, or once its first start has taken 10 minutes.
+			isOfCrash := n.name() == workloadDown && n.Labels["workload"] == "crash"
+			isCaused := slices.Contains(caused, n.name()) || n.isAboutSeesNodes() || isOfCrash
 			if !alwaysFiring && !unschedulable && !isCaused {
 				d.Errorf("%s: no incident explains %v: %v", w.name, n.Labels, n.Annotations)
 			}

@@ -118,6 +118,10 @@ func (p *controlPlane) startKubernetes(ctx context.Context, ready func(context.C
 	if err := await(ctx, "the API server", []*component{p.etcd, p.apiserver}, ready); err != nil {
 		return err
 	}
+	return p.startControllers()
+}
+
+func (p *controlPlane) startControllers() error {
 	if err := p.controllers.start(); err != nil {
 		return err
 	}
@@ -141,9 +145,17 @@ func (c *Cluster) ready(ctx context.Context) error {
 // have stale watches, and taint healthy nodes for a minute afterwards.
 func (c *Cluster) StopAPIServer() {
 	c.control.apiserver.kill()
+	c.StopControllers()
+}
+
+// StopControllers stops the controller manager and the scheduler.
+func (c *Cluster) StopControllers() {
 	c.control.controllers.kill()
 	c.control.scheduler.kill()
 }
+
+// StartControllers starts what StopControllers has stopped.
+func (c *Cluster) StartControllers() error { return c.control.startControllers() }
 
 // StartAPIServer starts what StopAPIServer has stopped, and waits until the API server is ready.
 func (c *Cluster) StartAPIServer(ctx context.Context) error {

@@ -33,6 +33,7 @@ const (
 // The alerts that TestAlerts causes.
 const (
 	crashLoop, oomKill, stuckRollout, deadNode = "ContainerCrashLooping", "ContainerOOMKilled", "DeploymentRolloutStuck", "NodeNotReady"
+	testMessage                                = "RollcallTest"
 	workloadDown                               = "WorkloadDown"
 	// These are in testdata/alerts.yaml.
 	resident, seesNamespace, seesNodes = "ResidentUsesMemory", "SeesNamespace", "SeesNodes"
@@ -107,6 +108,9 @@ func TestAlerts(t *testing.T) {
 	d.pass(killInterval) // A duplicate would arrive in this time.
 	t.Logf("aggregators were killed %d times", d.kills)
 	d.checkMessages()
+	if got := routed.changes(testMessage); !slices.Equal(got, []string{firing, resolved}) {
+		t.Errorf("through Alertmanager, the test message is %q", got)
+	}
 	d.outage()
 	d.neglect()
 }
@@ -170,7 +174,7 @@ func (f *fleet) shop(args ...string) string {
 func (u *usage) enableAlerts(to *webhook) {
 	manual := u.document("docs/alerts.md", "https://example.com/hook", to.url, "dist/rollcall-0.7.0.tgz", u.manifests()+"/chart")
 	manual.run("Send alerts to a webhook", 0, 1)
-	if got := to.take(); len(got) != 2 || got[0].name() != "RollcallTest" || got[0].Status != firing || got[1].Status != resolved {
+	if got := to.take(); len(got) != 2 || got[0].name() != testMessage || got[0].Status != firing || got[1].Status != resolved {
 		u.Errorf("the test message is %v", got)
 	}
 }
@@ -317,7 +321,7 @@ func (d *drill) checkMessages() {
 			}
 		}
 
-		caused := []string{crashLoop, oomKill, stuckRollout, deadNode, resident, seesNamespace, silenced}
+		caused := []string{crashLoop, oomKill, stuckRollout, deadNode, resident, seesNamespace, silenced, testMessage}
 		for _, n := range w.all() {
 			alwaysFiring := n.name() == watchdog && n.Status == firing
 			// The stuck rollout causes this one, too, if it lasts for 12 minutes.

@@ -149,7 +149,7 @@ func (m *Manager) annotate(x *expander, e *entry, w *workloads) {
 		since = began.Format(time.RFC3339)
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
-	e.facts = cmp.Or(explained.Text, cause.Text, e.facts)
+	e.facts = cmp.Or(cause.Text, explained.Text, e.facts)
 	description := joinNonEmpty(" ", e.Annotations.Get("description"), cmp.Or(e.facts, explained.Fallback), effectOnWorkload(m.env.Objects, e))
 	b := labels.NewBuilder(e.Annotations)
 	b.Set("description", cutOff(description, maxText))

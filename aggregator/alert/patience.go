@@ -51,6 +51,10 @@ func (w *workloads) whyExpected(e *entry, down downTargets) string {
 		if isRecent && lastFailure(w.objects, e).Fault != health.CannotScale {
 			return "its workload has had no ready pod to measure"
 		}
+	case "DeploymentRolloutStuck", "DeploymentReplicasMissing", "StatefulSetRolloutStuck", "StatefulSetReplicasMissing":
+		if health.AwaitsQueue(slices.Collect(maps.Values(w.podsOf(e.findWorkload(w.objects))))) {
+			return "a scheduling gate or a custom scheduler holds its pods back"
+		}
 	case targetDown:
 		if w.areExpectedDown(e, down) {
 			return "its targets are starting, or are on nodes that are not ready"

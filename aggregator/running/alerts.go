@@ -1,6 +1,7 @@
 package running
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -55,7 +56,10 @@ func (m *Monitor) Cause(l labels.Labels) alert.Cause {
 	if name == problems.WorkloadDownAlert {
 		w := silence.Subject(l)
 		isUnknown := found.Outdated[problems.NoReadyPod] != "" && found.Workloads[w] != nil
-		return alert.Cause{Confirmed: found.down[w], Undecided: isUnknown}
+		return alert.Cause{Text: found.refusals[w], Confirmed: found.down[w], Undecided: isUnknown}
+	}
+	if slices.Contains(problems.AlertsOf(problems.NoReadyPod), name) {
+		return alert.Cause{Text: found.refusals[silence.Subject(l)]}
 	}
 	if name == problems.NodesMissingAlert && found.FreezesNodes() {
 		return alert.Cause{Text: problems.NodesAreFrozen}

@@ -55,6 +55,6 @@ func (a *apiServer) findFlapping(c *census) []suspect {
 		return nil
 	}
 	count := len(a.failures.failures)
-	detail := fmt.Sprintf("The API server keeps failing and recovering. It has been down %s in the last %d minutes.", obs.Count(count, "time"), apiServerWindow/60)
+	detail := fmt.Sprintf("The API server has been down %s in the last %d minutes.", obs.Count(count, "time"), apiServerWindow/60)
 	return []suspect{{Problem: about(state.Ref{}, problems.APIServerFlapping, problems.Critical, a.failures.since, detail), isDue: a.failures.since != 0}}
 }

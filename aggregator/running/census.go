@@ -2,6 +2,7 @@ package running
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
@@ -21,22 +22,24 @@ type census struct {
 	// workloads has the objects of [health.Kinds].
 	workloads map[state.Ref]*state.Object
 	// replicas has the number of pods that the ReplicaSets of each other owner want.
-	replicas map[state.Ref]int
-	// pods has the pods of each workload that should run for ever.
+	replicas   map[state.Ref]int
 	pods       map[state.Ref]podCounts
 	scheduling scheduling
 	// refusals caches the result of [census.lastRefusals].
 	refusals map[state.Ref]state.Event
 }
 
-// podCounts describes the unfinished pods of a workload.
+// podCounts describes the pods of a workload that should run forever.
 type podCounts struct {
 	// live omits the pods that are being deleted, and ready is a part of live.
 	live, ready int
 	// wanted also has the pods that are being deleted from nodes that are lost or deleted.
 	wanted int
-	// passing has all pods with the condition Ready.
-	passing int
+	// ending has the pods that are being deleted, and failed the pods that were evicted and still exist.
+	ending, failed int
+	// unknown has the running pods whose kubelets report no readiness. passing has these and all pods with the condition
+	// Ready, whatever their restart policy.
+	unknown, passing int
 	// newest is the last creation of any pod.
 	newest int64
 	// oldest is the first creation of a wanted pod, and changed the last creation or change of its readiness.
@@ -68,8 +71,10 @@ func inNamespace(namespace string, owner state.Owner) state.Ref {
 	return state.Ref{Kind: owner.Kind, Namespace: namespace, Name: owner.Name}
 }
 
-func hasValidName(w state.Ref) bool {
-	return len(w.Kind) <= maxOwnerName && len(w.Name) <= maxOwnerName
+// mayRunForever reports whether an owner can be that of a service. A pod without an owner is usually an experiment.
+func mayRunForever(w state.Ref) bool {
+	others := []state.Kind{"", state.KindPod, state.KindJob, state.KindCronJob, state.KindNode}
+	return !slices.Contains(others, w.Kind) && len(w.Kind) <= maxOwnerName && len(w.Name) <= maxOwnerName
 }
 
 func (c *census) addReplicaSet(ref state.Ref, o *state.Object) {
@@ -77,7 +82,7 @@ func (c *census) addReplicaSet(ref state.Ref, o *state.Object) {
 	if len(o.Owners) > 0 {
 		w = inNamespace(ref.Namespace, o.Owners[0])
 	}
-	if w.Kind == state.KindDeployment || o.Deleting != 0 || !hasValidName(w) {
+	if w.Kind == state.KindDeployment || o.Deleting != 0 || !mayRunForever(w) {
 		return
 	}
 	c.replicas[w] += int(o.Resource.Value("kube_replicaset_spec_replicas"))
@@ -86,7 +91,7 @@ func (c *census) addReplicaSet(ref state.Ref, o *state.Object) {
 func (c *census) addPod(ref state.Ref, o *state.Object) {
 	c.scheduling.add(ref, o)
 	w := inNamespace(ref.Namespace, o.Workload(ref.Name))
-	if !runsForever(w, o) || !hasValidName(w) {
+	if !mayRunForever(w) {
 		return
 	}
 	counts := c.pods[w]
@@ -96,12 +101,27 @@ func (c *census) addPod(ref state.Ref, o *state.Object) {
 
 func (counts *podCounts) add(o *state.Object, nodes map[string]*state.Object) {
 	ready := state.ConditionOf(o.Pod.Conditions, "Ready")
-	counts.newest = max(counts.newest, o.Created)
-	if ready.Status == "True" {
+	isUnknown := ready.Status == "" && o.Pod.Phase == "Running"
+	if isUnknown {
+		counts.unknown++
+	}
+	if isUnknown || ready.Status == "True" {
 		counts.passing++
 	}
+	if cmp.Or(o.Pod.Spec.RestartPolicy, "Always") != "Always" {
+		return
+	}
+	if o.Pod.Finished() {
+		if o.Deleting == 0 && o.Pod.Phase == "Failed" {
+			counts.failed++
+		}
+		return
+	}
+	counts.newest = max(counts.newest, o.Created)
 	if o.Deleting == 0 {
 		counts.live++
+	} else {
+		counts.ending++
 	}
 	node, hasNode := nodes[o.Pod.Node]
 	isNodeDeleted := !hasNode && o.Pod.Node != "" && len(nodes) > 0
@@ -115,12 +135,6 @@ func (counts *podCounts) add(o *state.Object, nodes map[string]*state.Object) {
 		counts.ready++
 		counts.readySince = earliest(counts.readySince, ready.Since)
 	}
-}
-
-// runsForever reports whether a pod should stay ready. One without an owner is usually an experiment.
-func runsForever(w state.Ref, pod *state.Object) bool {
-	isOfService := w.Kind != state.KindPod && w.Kind != state.KindJob && w.Kind != state.KindCronJob
-	return isOfService && !pod.Pod.Finished() && cmp.Or(pod.Pod.Spec.RestartPolicy, "Always") == "Always"
 }
 
 // earliest returns the earlier of two times, of which the first may be 0 for none.

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -61,12 +62,17 @@ func (c *cluster) restartMonitor() {
 	c.monitor = NewMonitor(c.objects, c, slog.New(slog.DiscardHandler))
 }
 
-// problems includes the outages that are overdue by their pods.
+// problems includes the outages that are overdue by their pods, and the undecided stalls.
 func (c *cluster) problems() (all []string, texts string) {
 	found := c.monitor.Findings()
 	for _, p := range found.Problems {
 		all = append(all, strings.TrimSpace(string(p.Type)+" "+p.Name))
 		texts += p.Detail + " " + p.Message
+	}
+	for _, t := range []problems.Type{problems.ControllersStalled, problems.SchedulerStalled} {
+		if found.Undecided[problems.Identity{Type: t}] && c.writes.Err == nil {
+			all = append(all, "undecided "+string(t))
+		}
 	}
 	for w, h := range found.Workloads {
 		if outage := health.LastOutage(h, now()); outage != nil && outage.Overdue() {
@@ -117,4 +123,10 @@ func (c *cluster) deployment(name string, generation, ready int64, more ...state
 func podOf(ready string, owners ...state.Owner) *state.Object {
 	conditions := []state.Condition{{Type: "PodScheduled", Status: "True", Since: now() - 3600}, {Type: "Ready", Status: ready, Since: now()}}
 	return &state.Object{Created: now() - 3600, Owners: owners, Pod: &state.Pod{Node: "n1", Phase: "Running", Spec: new(state.PodSpec), Conditions: conditions}}
+}
+
+// refuse records the event of a controller about an object that it could not create.
+func (c *cluster) refuse(kind state.Kind, name, message string) {
+	object := state.Ref{Kind: kind, Namespace: "shop", Name: name}
+	c.objects.AddEvent(state.Event{UID: name, Object: object, Reason: problems.FailedCreate, Message: message, First: now(), Last: now(), Count: 1})
 }

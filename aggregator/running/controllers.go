@@ -7,12 +7,12 @@ import (
 )
 
 // controllers finds out whether the controllers of workloads act. They do not if a status lags behind its object or its
-// pods, and no status of that kind has changed since. One workload that its controller cannot handle is therefore not enough
-// in a cluster with any other activity.
+// pods, and no status has changed since. One workload that its controller cannot handle, as when its ControllerRevision is
+// refused, is therefore enough only in a cluster without any other activity.
 type controllers struct {
 	statuses map[state.Ref]trackedStatus
-	// acted has the last change of a status for each kind, in Unix seconds.
-	acted map[state.Kind]int64
+	// acted is the last change of a status, and stalled the last census that has found the problem, in Unix seconds.
+	acted, stalled int64
 }
 
 type trackedStatus struct {
@@ -23,36 +23,42 @@ type trackedStatus struct {
 
 func (s *controllers) find(c *census) []suspect {
 	s.follow(c)
-	var since int64
-	var example state.Ref
+	w, since := s.longestLag()
+	p := about(state.Ref{}, problems.ControllersStalled, problems.Critical, max(since, s.acted),
+		"The controllers of Kubernetes are not acting. Pods are not replaced, rollouts and CronJobs do not run, and lost nodes still look ready.")
+	p.Message = "The status of " + describe(w) + " is outdated."
+	switch {
+	case since != 0 && c.now-p.Since >= patience:
+		s.stalled = c.now
+		return []suspect{{Problem: p, isDue: true, isInaction: true}}
+	case s.stalled > s.acted: // The evidence is gone, but nothing shows a recovery.
+		return []suspect{{Problem: p, isUndecided: true}}
+	case since != 0:
+		return []suspect{{Problem: p}}
+	}
+	return nil
+}
+
+// longestLag returns the workload whose status has lagged longest, and since when. That is 0 if none lags.
+func (s *controllers) longestLag() (longest state.Ref, since int64) {
 	for w, status := range s.statuses {
-		began := max(status.lagging, s.acted[w.Kind])
-		isFirst := since == 0 || began < since || (began == since && w.Compare(example) < 0)
+		isFirst := since == 0 || status.lagging < since || (status.lagging == since && w.Compare(longest) < 0)
 		if status.lagging != 0 && isFirst {
-			since = began
-			example = w
+			longest = w
+			since = status.lagging
 		}
 	}
-	if since == 0 {
-		return nil
-	}
-	p := about(state.Ref{}, problems.ControllersStalled, problems.Critical, since,
-		"The controllers of Kubernetes are not acting. Pods are not replaced, rollouts and CronJobs do not run, and lost nodes still look ready.")
-	p.Message = "The status of " + describe(example) + " is outdated."
-	return []suspect{{Problem: p, isDue: c.now-since >= patience, isInaction: true}}
+	return longest, since
 }
 
 func (s *controllers) follow(c *census) {
-	if s.acted == nil {
-		s.acted = map[state.Kind]int64{}
-	}
 	next := make(map[state.Ref]trackedStatus, len(c.workloads))
 	for w, o := range c.workloads {
 		before := s.statuses[w]
 		status := trackedStatus{Status: health.StatusOf(w.Kind, o)}
 		isUntouched := status.Status == health.Status{}
 		if status.Status != before.Status && !isUntouched {
-			s.acted[w.Kind] = c.now
+			s.acted = c.now
 		}
 		// A tenant can add pods that no controller counts, so only a status that counts too many is a sign.
 		lags := health.AwaitsController(w.Kind, o) || status.Ready > c.pods[w].passing

@@ -84,8 +84,13 @@ func (s *cronJobs) find(c *census) (found []suspect) {
 			run = j.nextRun(c)
 		}
 		due[j.Object] = run
+		detail := "CronJob " + j.Name + " has missed its schedule, and no Job was created."
+		// A refusal shows that the time has come, in whatever zone.
+		if refusal := c.lastRefusals()[j.Ref]; refusal.Object.Kind == state.KindCronJob && refusal.Last >= next {
+			run = next
+			detail = "The API server refuses the Jobs of CronJob " + j.Name + whyRefused(refusal.Message) + "."
+		}
 		if run > 0 && c.now > run {
-			detail := "CronJob " + j.Name + " has missed its schedule, and no Job was created."
 			found = append(found, suspect{Problem: j.problem(noJob, run, detail), isDue: c.now-run >= missPatience, isInaction: true})
 		}
 	}
@@ -125,11 +130,7 @@ func (j *cronJob) problem(reason string, since int64, detail string) problems.Pr
 
 // nextRun returns the time by which the controller must have created the next Job, or 0 if it need not.
 func (j *cronJob) nextRun(c *census) int64 {
-	zone := j.Resource.Label("kube_cronjob_info", "timezone")
-	if zone == "local" {
-		zone = ""
-	}
-	times, isValid := schedule.Parse(j.Resource.Label("kube_cronjob_info", "schedule"), zone)
+	times, isValid := schedule.Of(j.Object)
 	if !isValid {
 		return 0
 	}
@@ -182,18 +183,25 @@ func (j *cronJob) lateJob(c *census) (suspect, bool) {
 	}
 	began := j.beganTrying(c, oldest)
 	name := "Job " + oldest.name + " of CronJob " + j.Name
-	if since := oldest.withoutPodSince(c, j.Namespace, began); since != 0 && c.now-since >= podPatience {
-		detail := name + " has no pod" + whyRefused(c.lastRefusals()[j.Ref].Message) + "."
+	since := oldest.withoutPodSince(c, j.Namespace)
+	if since == oldest.started() && c.lastRefusals()[j.Ref].Last >= since { // The replaced Jobs had none either.
+		since = began
+	}
+	if since != 0 && c.now-since >= podPatience {
+		detail := name + " cannot create its pods" + whyRefused(c.lastRefusals()[j.Ref].Message) + "."
 		return suspect{Problem: j.problem(noPod, since, detail), isDue: true, isInaction: true}, true
 	}
-	if c.now-began < j.longestRun(oldest) {
+	if j.lastSuccess() == 0 { // It may be meant to restart a process that runs forever.
+		began = oldest.started()
+	}
+	if c.now-began < minRun || c.now-began < j.longestRun(c, oldest) {
 		return suspect{}, false
 	}
 	detail := name + " has run for much longer than expected, and has not ended."
 	if began < oldest.started() {
 		detail = "Each Job of CronJob " + j.Name + " is replaced by the next one before it ends."
 	}
-	return suspect{Problem: j.problem(jobHangs, began, detail), isDue: true, isInaction: true}, true
+	return suspect{Problem: j.problem(jobHangs, began, detail), isDue: true}, true
 }
 
 // interval returns the time from the last run to the next one, or 0 if that is unknown.
@@ -204,10 +212,9 @@ func (j *cronJob) interval() int64 {
 	return max(0, valueOf(j.Object, "kube_cronjob_next_schedule_time")-j.lastRun())
 }
 
-// beganTrying returns the start of a Job, or of the first of the Jobs that it has replaced. A CronJob that has never succeeded
-// may be meant to restart a process that runs for ever.
+// beganTrying returns the start of a Job, or of the first of the Jobs that it has replaced.
 func (j *cronJob) beganTrying(c *census, current job) int64 {
-	if j.policy() != "Replace" || j.lastSuccess() == 0 {
+	if j.policy() != "Replace" {
 		return current.started()
 	}
 	// Each run has its own version. The first Job that has not ended began with the first version after the last end.
@@ -230,16 +237,15 @@ func (j *cronJob) beganTrying(c *census, current job) int64 {
 }
 
 // withoutPodSince returns since when a Job has had no pod, or 0 if it has one.
-func (j job) withoutPodSince(c *census, namespace string, began int64) int64 {
+func (j job) withoutPodSince(c *census, namespace string) int64 {
 	if valueOf(j.Object, "kube_job_status_active") > 0 {
 		return 0
 	}
 	attempts := func(o *state.Object) int64 {
 		return valueOf(o, "kube_job_status_failed") + valueOf(o, "kube_job_status_succeeded")
 	}
-	// A Job that has replaced another needs a moment for its pod.
-	if attempts(j.Object) == 0 && c.now-j.started() >= statusLag {
-		return began
+	if attempts(j.Object) == 0 {
+		return j.started()
 	}
 	return c.unchangedSince(state.Ref{Kind: state.KindJob, Namespace: namespace, Name: j.name}, func(o *state.Object) bool {
 		return valueOf(o, "kube_job_status_active") == 0 && attempts(o) == attempts(j.Object)
@@ -247,7 +253,7 @@ func (j job) withoutPodSince(c *census, namespace string, began int64) int64 {
 }
 
 // longestRun returns how long a Job may run. With a deadline, it may take all of that, and its controller then fails it.
-func (j *cronJob) longestRun(current job) int64 {
+func (j *cronJob) longestRun(c *census, current job) int64 {
 	if deadline := valueOf(current.Object, "kube_job_spec_active_deadline_seconds"); deadline > 0 {
 		return max(deadline, j.interval()) + podPatience
 	}
@@ -256,6 +262,17 @@ func (j *cronJob) longestRun(current job) int64 {
 		if one.completed() != 0 {
 			longest = max(longest, minRun, runFactor*(one.completed()-one.started()))
 		}
+	}
+	// The Jobs may have expired, but the history still shows when each was due, and when it succeeded.
+	h, _ := c.objects.History(j.Kind, j.Namespace, j.Name)
+	var previous int64
+	for _, o := range h.States() {
+		due := valueOf(o, "kube_cronjob_status_last_schedule_time")
+		succeeded := valueOf(o, "kube_cronjob_status_last_successful_time")
+		if succeeded != previous && due > 0 && succeeded >= due {
+			longest = max(longest, minRun, runFactor*(succeeded-due))
+		}
+		previous = succeeded
 	}
 	return max(cmp.Or(longest, unknownRun), j.interval()+missPatience)
 }

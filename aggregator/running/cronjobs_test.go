@@ -73,19 +73,41 @@ func TestCronJobs(t *testing.T) {
 	}
 	overdue := []string{"cronjob_overdue backup"}
 	runStories(t, map[string]story{
-		"no Job is created":          {waits(65 * time.Minute), overdue, "no Job was created"},
-		"it is a little late":        {play: waits(64 * time.Minute)},
-		"it is resumed":              {play: resumes(50 * time.Minute)},
-		"it then misses its time":    {play: resumes(55 * time.Minute), want: overdue},
-		"a Job hangs":                {runs(60, values{"status_active": 1}, 65*time.Minute), overdue, "has not ended"},
-		"it blocks no run yet":       {play: runs(60, values{"status_active": 1}, time.Hour)},
-		"runs are usually long":      {play: runs(2*hour, values{"status_active": 1}, 5*time.Hour)},
-		"no earlier run is known":    {play: runs(0, values{"status_active": 1}, 11*time.Hour)},
-		"it has run for half a day":  {play: runs(0, values{"status_active": 1}, 12*time.Hour), want: overdue},
-		"it has a deadline":          {play: runs(60, values{"status_active": 1, "spec_active_deadline_seconds": 6 * hour}, 5*time.Hour)},
-		"a Job has no pod":           {runs(60, values{}, 10*time.Minute), overdue, "has no pod"},
-		"it waits for its next try":  {play: runs(60, values{"status_failed": 6}, 7*time.Minute)},
-		"a queue has suspended it":   {play: runs(60, values{"status_suspended": 1}, 5*time.Hour)},
+		"no Job is created":       {waits(65 * time.Minute), overdue, "no Job was created"},
+		"it is a little late":     {play: waits(64 * time.Minute)},
+		"it is resumed":           {play: resumes(50 * time.Minute)},
+		"it then misses its time": {play: resumes(55 * time.Minute), want: overdue},
+		"a Job hangs":             {runs(60, values{"status_active": 1}, 65*time.Minute), overdue, "has not ended"},
+		"the earlier Jobs have expired": {play: func(c *cluster) {
+			c.cronJob("Forbid", now(), values{"status_last_successful_time": now() + 60})
+			c.pass(time.Hour)
+			runs(0, values{"status_active": 1}, 65*time.Minute)(c)
+		}, want: overdue},
+		"it blocks no run yet":      {play: runs(60, values{"status_active": 1}, time.Hour)},
+		"runs are usually long":     {play: runs(2*hour, values{"status_active": 1}, 5*time.Hour)},
+		"no earlier run is known":   {play: runs(0, values{"status_active": 1}, 11*time.Hour)},
+		"it has run for half a day": {play: runs(0, values{"status_active": 1}, 12*time.Hour), want: overdue},
+		"it has a deadline":         {play: runs(60, values{"status_active": 1, "spec_active_deadline_seconds": 6 * hour}, 5*time.Hour)},
+		"a Job has no pod":          {runs(60, values{}, 10*time.Minute), overdue, "cannot create its pods"},
+		"it waits for its next try": {play: runs(60, values{"status_failed": 6}, 7*time.Minute)},
+		"a queue has suspended it":  {play: runs(60, values{"status_suspended": 1}, 5*time.Hour)},
+		"each is replaced without a pod": {func(c *cluster) {
+			for range 6 {
+				started := now()
+				c.cronJob("Replace", started, values{"status_active": 1})
+				c.job(started, values{})
+				c.refuse(state.KindJob, fmt.Sprint("backup-", started), `violates PodSecurity "restricted:latest"`)
+				c.pass(2 * time.Minute)
+				c.set(state.KindJob, fmt.Sprint("backup-", started), nil)
+			}
+			c.job(now(), values{})
+			c.refuse(state.KindJob, fmt.Sprint("backup-", now()), `violates PodSecurity "restricted:latest"`)
+		}, overdue, "Pod Security Standard restricted"},
+		"its Jobs are refused": {func(c *cluster) {
+			waits(time.Hour)(c)
+			c.refuse(state.KindCronJob, "backup", "exceeded quota: jobs")
+			c.pass(5 * time.Minute)
+		}, overdue, "the quota jobs"},
 		"each Job is replaced":       {replaces(func() int64 { return now() - hour + 60 }), overdue, "is replaced by the next one"},
 		"its Jobs are meant to last": {play: replaces(func() int64 { return 0 })},
 	})

@@ -3,11 +3,13 @@ package running
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/apiserver"
-	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -36,9 +38,24 @@ func TestOutages(t *testing.T) {
 		"a database":                    {play: unready(func(*state.Object) {}), want: []string{"no_ready_pod db"}},
 		"a pod without an owner":        {play: unready(func(o *state.Object) { o.Owners = nil })},
 		"a pod that runs to its end":    {play: unready(func(o *state.Object) { o.Pod.Spec.RestartPolicy = "Never" })},
+		"its readiness is unknown":      {play: unready(func(o *state.Object) { o.Pod.Conditions = nil })},
 		"a database that is new":        {play: unready(func(o *state.Object) { o.Created = now() })},
 		"a database that hibernates":    {play: unready(func(o *state.Object) { o.Deleting = now() })},
 		"a namesake of a built-in kind": {play: unready(func(o *state.Object) { o.Owners[0].Kind = state.KindStatefulSet }), want: []string{"no_ready_pod db"}},
+		"a pod was evicted": {play: func(c *cluster) {
+			c.set(state.KindPod, "db-1", podOf("True", database))
+			c.pass(time.Minute)
+			unready(func(o *state.Object) { o.Pod.Phase = "Failed" })(c)
+			c.pass(checkEvery)
+		}, want: []string{"no_ready_pod db"}},
+		"a pod that hangs is deleted": {play: func(c *cluster) {
+			unready(func(*state.Object) {})(c)
+			unready(func(o *state.Object) { o.Deleting = now() })(c)
+		}, want: []string{"no_ready_pod db"}},
+		"an owner that poses as a node": {play: func(c *cluster) {
+			c.replicaSetOf(state.Owner{Kind: state.KindNode, Name: "n1"}, 1)
+			c.pass(time.Hour)
+		}},
 		"a Rollout without pods": {play: func(c *cluster) {
 			c.replicaSetOf(rollout, 2)
 			c.pass(11 * time.Minute)
@@ -81,8 +98,8 @@ func TestControllers(t *testing.T) {
 			c.pass(3 * time.Minute)
 		}},
 		"its ReplicaSet is refused": {play: func(c *cluster) {
-			labels := state.Labels{{"condition", "Progressing"}, {"reason", "ReplicaSetCreateError"}, {"status", "false"}}
-			edit(c, state.Sample{Metric: "kube_deployment_status_condition", Labels: labels, Value: 1})
+			condition := state.Labels{{"condition", "Progressing"}, {"reason", "ReplicaSetCreateError"}, {"status", "false"}}
+			edit(c, state.Sample{Metric: "kube_deployment_status_condition", Labels: condition, Value: 1})
 			c.pass(time.Hour)
 		}},
 		"writes fail": {play: func(c *cluster) {
@@ -97,12 +114,32 @@ func TestControllers(t *testing.T) {
 			c.pass(time.Minute)
 			c.isDown = false
 		}, want: stalled},
+		"it fails for a moment every minute": {play: func(c *cluster) {
+			c.pass(time.Minute)
+			edit(c)
+			for range 20 {
+				c.isDown = true
+				c.pass(checkEvery)
+				c.isDown = false
+				c.pass(time.Minute)
+			}
+		}, want: stalled},
 		"a new aggregator": {play: func(c *cluster) {
 			edit(c)
 			c.restartMonitor()
-			if !c.monitor.Findings().IsUndecided(problems.Identity{Type: problems.ControllersStalled}) {
-				t.Error("it has decided that the controllers act")
-			}
+		}, want: []string{"undecided controllers_stalled"}},
+		"the workload is deleted": {play: func(c *cluster) {
+			edit(c)
+			c.pass(5 * time.Minute)
+			c.set(state.KindDeployment, "web", nil)
+			c.pass(time.Hour)
+		}, want: []string{"undecided controllers_stalled"}},
+		"they act again": {play: func(c *cluster) {
+			edit(c)
+			c.pass(5 * time.Minute)
+			c.set(state.KindDeployment, "web", nil)
+			c.deployment("other", 1, 0)
+			c.pass(checkEvery)
 		}},
 	})
 }
@@ -112,7 +149,7 @@ func TestScheduler(t *testing.T) {
 		return &state.Object{Created: now(), Pod: &state.Pod{Phase: "Pending", Spec: new(state.PodSpec)}}
 	}
 	scheduled := func(created int64) *state.Object {
-		pod := podOf("True")
+		pod := podOf("True", database)
 		pod.Created = created
 		pod.Pod.Conditions[0].Since = now()
 		return pod
@@ -152,9 +189,23 @@ func TestScheduler(t *testing.T) {
 		}},
 		"a pod that names its node is added": {play: func(c *cluster) {
 			waits(func(*state.Pod) {})(c)
-			c.set(state.KindPod, "debug", scheduled(now()))
+			debug := scheduled(now())
+			debug.Owners = nil
+			c.set(state.KindPod, "debug", debug)
 			c.pass(time.Minute)
 		}, want: stalled},
+		"its volume is being provisioned": {play: waits(func(p *state.Pod) { p.Spec.Claims = []state.Claim{{Name: "data"}} })},
+		"it claims a device":              {play: waits(func(p *state.Pod) { p.Spec.ClaimsDevices = true })},
+		"the pod is deleted": {play: func(c *cluster) {
+			waits(func(*state.Pod) {})(c)
+			c.set(state.KindPod, "a", nil)
+			c.pass(time.Hour)
+		}, want: []string{"undecided scheduler_stalled"}},
+		"it gets a node": {play: func(c *cluster) {
+			waits(func(*state.Pod) {})(c)
+			c.set(state.KindPod, "a", scheduled(now()))
+			c.pass(checkEvery)
+		}},
 		"the pod is replaced": {play: func(c *cluster) {
 			waits(func(*state.Pod) {})(c)
 			c.set(state.KindPod, "a", nil)
@@ -194,10 +245,6 @@ func TestFlapping(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	refuse := func(c *cluster, kind state.Kind, name, message string) {
-		object := state.Ref{Kind: kind, Namespace: "shop", Name: name}
-		c.objects.AddEvent(state.Event{UID: name, Object: object, Reason: problems.FailedCreate, Message: message, First: now(), Last: now(), Count: 1})
-	}
 	lacksPod := func(c *cluster) {
 		c.set(state.KindStatefulSet, "db", resource("kube_statefulset_", values{"replicas": 2, "status_replicas": 1, "status_replicas_ready": 0}))
 	}
@@ -215,16 +262,28 @@ func TestRefusals(t *testing.T) {
 		}},
 		"a StatefulSet, long after its event": {func(c *cluster) {
 			lacksPod(c)
-			refuse(c, state.KindStatefulSet, "db", `pods "db-1" is forbidden: exceeded quota: compute, requested: cpu=1`)
+			c.refuse(state.KindStatefulSet, "db", `pods "db-1" is forbidden: exceeded quota: compute, requested: cpu=1`)
 			c.pass(15 * time.Minute)
+			stuck := labels.FromStrings("alertname", "StatefulSetRolloutStuck", "namespace", "shop", "statefulset", "db")
+			if text := c.monitor.Cause(stuck).Text; !strings.Contains(text, "the quota compute") {
+				t.Errorf("the cause of the stuck rollout is %q", text)
+			}
 		}, []string{"pods_refused db"}, "because they exceed the quota compute."},
 		"it waits for its first pod": {play: func(c *cluster) {
 			lacksPod(c)
 			c.pass(time.Hour)
 		}},
+		"its next attempt has succeeded": {play: func(c *cluster) {
+			lacksPod(c)
+			c.refuse(state.KindStatefulSet, "db", "the object has been modified")
+			pod := podOf("False", state.Owner{Kind: state.KindStatefulSet, Name: "db"})
+			pod.Created = now()
+			c.set(state.KindPod, "db-0", pod)
+			c.pass(10 * time.Minute)
+		}},
 		"a Rollout": {func(c *cluster) {
 			c.replicaSetOf(rollout, 2)
-			refuse(c, state.KindReplicaSet, "cart-1", `Error creating: admission webhook "validate.kyverno.svc-fail" denied the request: secret`)
+			c.refuse(state.KindReplicaSet, "cart-1", `Error creating: admission webhook "validate.kyverno.svc-fail" denied the request: secret`)
 			c.pass(5 * time.Minute)
 		}, []string{"pods_refused cart"}, "because the admission webhook validate.kyverno.svc-fail denies them."},
 	})

@@ -86,6 +86,9 @@ func (o *outages) noteIfDown(w state.Ref, h *state.History, now int64) {
 func (o *outages) followUnrecorded(c *census) {
 	next := map[state.Ref]*podHistory{}
 	for w, h := range o.unrecorded {
+		if c.pods[w].ending > 0 { // Its successor may have to wait for it.
+			h.wanted = c.now
+		}
 		_, hasReplicaSets := c.replicas[w]
 		mayReturn := c.now-h.wanted < replacementTime && !hasReplicaSets
 		if mayReturn && c.workloads[w] == nil {
@@ -93,14 +96,14 @@ func (o *outages) followUnrecorded(c *census) {
 		}
 	}
 	update := func(w state.Ref, desired int) {
-		if desired > 0 && c.workloads[w] == nil {
+		if desired > 0 && c.workloads[w] == nil && c.pods[w].unknown == 0 {
 			next[w] = cmp.Or(o.unrecorded[w], new(podHistory))
 			next[w].update(w.Kind, c.pods[w], desired, o.checked, c.now)
 		}
 	}
 	for w, pods := range c.pods {
 		if _, hasReplicaSets := c.replicas[w]; !hasReplicaSets {
-			update(w, pods.wanted)
+			update(w, cmp.Or(pods.wanted, pods.failed))
 		}
 	}
 	for w, desired := range c.replicas {
@@ -143,7 +146,7 @@ func (o *outages) followRecorded(c *census) {
 			continue
 		}
 		found := o.contradicted[w]
-		continues := found.update(c.pods[w], status.Ready, o.checked, c.now)
+		continues := c.pods[w].unknown == 0 && found.update(c.pods[w], status.Ready, o.checked, c.now)
 		if continues {
 			next[w] = found
 		}

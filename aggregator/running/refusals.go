@@ -49,7 +49,7 @@ func (r *refusals) follow(c *census) {
 			s = shortage{since: c.now, created: created}
 		}
 		event := c.lastRefusals()[w]
-		wasLastAttempt := event.Last > 0 && event.Last >= c.pods[w].newest
+		wasLastAttempt := event.Last > c.pods[w].newest
 		s.isRefused = s.isRefused || wasLastAttempt || w.Kind == state.KindDeployment
 		next[w] = s
 	}

@@ -2,11 +2,14 @@
 package schedule
 
 import (
+	"iter"
 	"strings"
 	"time"
 	_ "time/tzdata" // The image has no time zones.
 
 	"github.com/robfig/cron/v3"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // maxLength limits a schedule, in bytes. One that lists every value of each field has about 400.
@@ -40,19 +43,35 @@ func Parse(text, zone string) (Schedule, bool) {
 // 30 December 2011 in Samoa.
 func (s Schedule) Next(after time.Time) time.Time { return s.parsed.Next(after.UTC()) }
 
-// LatestNext is like [Schedule.Next], but allows for the zone of the controller, which applies to a schedule without one
-// and is unknown. It returns the latest result among the zones that agree with the last run, which may be zero.
-func (s Schedule) LatestNext(after, lastRun time.Time) time.Time {
-	if s.hasZone {
-		return s.Next(after)
+// Of returns the schedule of a recorded CronJob, and whether it is valid.
+func Of(cronJob *state.Object) (Schedule, bool) {
+	const info = "kube_cronjob_info"
+	zone := cronJob.Resource.Label(info, "timezone")
+	if zone == "local" {
+		zone = ""
 	}
-	const west, east, step = -12 * time.Hour, 14 * time.Hour, 30 * time.Minute
+	return Parse(cronJob.Resource.Label(info, "schedule"), zone)
+}
+
+// LikelyNext returns the run after the last one. A schedule without a zone has the controller's, which is unknown. LikelyNext
+// takes the zone nearest to UTC that agrees with the last run.
+func (s Schedule) LikelyNext(lastRun time.Time) time.Time {
+	for zone := range s.zones() {
+		if s.hasRunAt(lastRun.In(zone)) {
+			return s.parsed.Next(lastRun.In(zone))
+		}
+	}
+	return s.Next(lastRun)
+}
+
+// LatestNext returns the latest time at which the first run after a time may be. It allows for all zones that agree with
+// the last run, which may be zero.
+func (s Schedule) LatestNext(after, lastRun time.Time) time.Time {
 	var ofAny, ofAgreeing time.Time
-	for offset := west; offset <= east; offset += step {
-		zone := time.FixedZone("", int(offset.Seconds()))
+	for zone := range s.zones() {
 		next := s.parsed.Next(after.In(zone))
 		ofAny = later(ofAny, next)
-		if !lastRun.IsZero() && s.parsed.Next(lastRun.Add(-time.Second).In(zone)).Equal(lastRun) {
+		if !lastRun.IsZero() && s.hasRunAt(lastRun.In(zone)) {
 			ofAgreeing = later(ofAgreeing, next)
 		}
 	}
@@ -63,6 +82,23 @@ func (s Schedule) LatestNext(after, lastRun time.Time) time.Time {
 		return ofAgreeing
 	default:
 		return ofAgreeing.Add(time.Hour) // Daylight saving time may have ended.
+	}
+}
+
+func (s Schedule) hasRunAt(t time.Time) bool { return s.parsed.Next(t.Add(-time.Second)).Equal(t) }
+
+// zones yields UTC, and then the other zones that may apply, the nearest first.
+func (s Schedule) zones() iter.Seq[*time.Location] {
+	const step, farthest = 1800, 14 * 3600 // seconds
+	return func(yield func(*time.Location) bool) {
+		if !yield(time.UTC) || s.hasZone {
+			return
+		}
+		for offset := step; offset <= farthest; offset += step {
+			if !yield(time.FixedZone("", offset)) || !yield(time.FixedZone("", -offset)) {
+				return
+			}
+		}
 	}
 }
 

@@ -32,3 +32,13 @@ func TestLatestNext(t *testing.T) {
 		}
 	}
 }
+
+func TestLikelyNextFollowsTheZoneOfTheLastRun(t *testing.T) {
+	s, _ := Parse("0 2 * * *", "")
+	for _, hour := range []int{0, 2, 18} {
+		lastRun := time.Date(2027, time.January, 4, hour, 0, 0, 0, time.UTC)
+		if got := s.LikelyNext(lastRun).Sub(lastRun); got != 24*time.Hour {
+			t.Errorf("after a run at %v, the next is %v later", lastRun, got)
+		}
+	}
+}

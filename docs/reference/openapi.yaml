@@ -1504,6 +1504,105 @@ components:
     Healths:
       description: The current state of workloads.
       properties:
+        controlPlane:
+          description: The failures of the control plane, which may be the cause of
+            any other problem.
+          items:
+            properties:
+              alerts:
+                description: The names of the firing alerts that report the problem.
+                  An alert joins an entry if it is about the same object or workload,
+                  and if its name refers to that type. It then raises the entry's
+                  severity to its own. The other alerts of one name and namespace
+                  share an entry.
+                items:
+                  type: string
+                type: array
+              autoscaler:
+                description: The name of the HorizontalPodAutoscaler, for a problem
+                  with it. The object is then its workload.
+                type: string
+              container:
+                description: The container, if it concerns one.
+                type: string
+              count:
+                description: The number of objects that have the problem.
+                format: int64
+                type: integer
+              detail:
+                description: A description of the problem, and then of its effects.
+                type: string
+              effects:
+                description: The types of the problems that this one causes. They
+                  have no entries of their own, and are not in `counts`.
+                items:
+                  type: string
+                type: array
+              fullAt:
+                description: When a leak reaches the memory limit.
+                format: int64
+                type: integer
+              kind:
+                description: The kind of the object.
+                type: string
+              message:
+                description: The message of the scheduler about a pod without a node,
+                  of a controller that cannot create pods, or of an autoscaler, if
+                  the caller may list events.
+                type: string
+              name:
+                description: The name of the object, or of the worst of several pods.
+                  It may be empty for an alert or a limit.
+                type: string
+              namespace:
+                description: The namespace of the object.
+                type: string
+              node:
+                description: The node of the object.
+                type: string
+              reason:
+                description: The reason from Kubernetes, such as `Unschedulable`.
+                  For the type `retention`, it names the limit.
+                type: string
+              severity:
+                description: Either `critical` or `warning`.
+                type: string
+              since:
+                description: The start of the problem if that is known, or the time
+                  of the last OOM kill. For a missing node, it is when the aggregator
+                  noticed. The first ten crash loops, full volumes and throttled containers
+                  have it if they began within the last day, and their history has
+                  no gap since. It is then rounded up to 2 minutes, and may take several
+                  minutes to appear.
+                format: int64
+                type: integer
+              type:
+                description: The [type](problems.md) of the problem.
+                type: string
+              workload:
+                description: The workload of the object.
+                properties:
+                  kind:
+                    description: Its kind, such as `Deployment`.
+                    type: string
+                  name:
+                    description: Its name.
+                    type: string
+                required:
+                - kind
+                - name
+                title: Owner
+                type: object
+            required:
+            - type
+            - severity
+            - kind
+            - name
+            - count
+            - detail
+            title: Problem
+            type: object
+          type: array
         coverage:
           $ref: '#/components/schemas/Coverage'
         critical:

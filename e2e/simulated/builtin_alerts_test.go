@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -44,11 +45,39 @@ func TestBuiltinAlertsAndProblems(t *testing.T) {
 	wantAlerts[state.Ref{Kind: state.KindNode, Name: "sick"}] = strings.Fields(`KubeletCertificateExpiring NodeCPUSaturated NodeMemorySaturated
 		NodeDiskAlmostFull NodeDiskAlmostOutOfInodes NodeDiskFillingUp NodeDiskRunningOutOfInodes`)
 	wantAlerts[state.Ref{}] = strings.Fields(`RollcallHistoryLost RollcallNodesMissing RollcallNotificationsFailing RollcallRulesFailing
-		RollcallRetentionAtRisk RollcallRulesNotEvaluated RollcallRulesNotLoaded RollcallSinkFailing Watchdog`)
-	withTroubles(t, objects, func(c *churn) {
+		RollcallRetentionAtRisk RollcallRulesNotEvaluated RollcallRulesNotLoaded RollcallSinkFailing Watchdog
+		ControllersStalled`) // The Deployment outdated shows that.
+	withTroubles(t, append(objects, readyPodsOf(objects)...), func(c *churn) {
 		compareByObject(c.t, "alerts", c.matchingAlerts(), wantAlerts)
 		compareByObject(c.t, "problems", c.comparableProblems(), wantProblems)
 	})
+}
+
+// readyPodsOf returns the ready pods that the statuses of some workloads count.
+func readyPodsOf(objects []watchertest.Object) (pods []watchertest.Object) {
+	for _, o := range objects {
+		var ready int32
+		switch w := o.(type) {
+		case *apps.Deployment:
+			ready = w.Status.ReadyReplicas
+		case *apps.StatefulSet:
+			ready = w.Status.ReadyReplicas
+		case *apps.DaemonSet:
+			ready = w.Status.NumberReady
+		}
+		if o.GetAnnotations()["pods"] == "none" {
+			continue
+		}
+		kind := o.GetObjectKind().GroupVersionKind().Kind
+		for i := range ready {
+			pod := &core.Pod{ObjectMeta: ownedBy(strings.ToLower(fmt.Sprint(kind, "-", o.GetName(), "-", i)), kind, o.GetName())}
+			pod.CreationTimestamp = o.GetCreationTimestamp()
+			pod.Spec = core.PodSpec{NodeName: "healthy", Containers: []core.Container{{Name: "app"}}}
+			pod.Status = core.PodStatus{Phase: core.PodRunning, Conditions: []core.PodCondition{{Type: core.PodReady, Status: core.ConditionTrue}}}
+			pods = append(pods, pod)
+		}
+	}
+	return pods
 }
 
 // namesByObject holds the names of alerts, or the types of problems.
@@ -82,13 +111,16 @@ var certificateAlerts = []string{"RollcallTrustExpiring", "RollcallCertificateEx
 // mirrorAlerts need an Alertmanager that accepts alerts, and the troubled one is down.
 var mirrorAlerts = []string{"RollcallSilencesFailing"}
 
+// storyAlerts need failures that unfold over minutes, which TestOutagesPageAndOrdinaryLifeDoesNot has.
+var storyAlerts = []string{"APIServerFlapping", "APIServerRefusesWrites", "SchedulerStalled", "NodeFlapping", "PodsRefused", "CronJobOverdue"}
+
 // matchingAlerts returns the built-in alerts whose conditions hold.
 func (c *churn) matchingAlerts() namesByObject {
 	found := namesByObject{}
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
 			subjects := c.subjects(r.Expr)
-			testedElsewhere := slices.Contains(slices.Concat(apiServerAlerts, certificateAlerts, exportAlerts, mirrorAlerts), r.Alert)
+			testedElsewhere := slices.Contains(slices.Concat(apiServerAlerts, certificateAlerts, exportAlerts, mirrorAlerts, storyAlerts), r.Alert)
 			if len(subjects) == 0 && testedElsewhere {
 				continue
 			}

@@ -43,6 +43,8 @@ type HealthList struct {
 	Unready int `json:"unready,omitempty"`
 	// Impending counts the unready workloads that have [WorkloadHealth.Impending].
 	Impending int `json:"impending,omitempty"`
+	// ControlPlane has the failures of the control plane, which may be the cause of any other problem.
+	ControlPlane []problems.Problem `json:"controlPlane,omitempty"`
 	// RolloutsSince is the time from which rollouts are known, in Unix seconds, or 0 if none are.
 	RolloutsSince int64                `json:"rolloutsSince,omitempty"`
 	Unchecked     []problems.Unchecked `json:"unchecked,omitempty"`

@@ -40,9 +40,10 @@ type PodSpec struct {
 	PriorityClass string `json:"priorityClass,omitempty"`
 	// LowPriority is set if the pod's priority is negative, as that of placeholders is. Releases up to 0.6 drop this field.
 	LowPriority bool `json:"lowPriority,omitempty"`
-	// CustomScheduling is set if the pod may rightly wait without a reason: it has another scheduler than the default one, or
-	// claims devices. Releases up to 0.6 drop this field.
+	// CustomScheduling is set if the pod has another scheduler than the default one, or is scheduled with a group.
+	// ClaimsDevices is set if it has resource claims. Releases up to 0.6 drop both fields.
 	CustomScheduling bool   `json:"customScheduling,omitempty"`
+	ClaimsDevices    bool   `json:"claimsDevices,omitempty"`
 	RestartPolicy    string `json:"restartPolicy,omitempty"`
 	// QOS is the quality of service class: Guaranteed, Burstable or BestEffort.
 	QOS    string  `json:"qos,omitempty"`

@@ -472,7 +472,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A node keeps failing and recovering.
-      description: Node {{ $labels.node }} keeps failing and recovering.
+      description: Node {{ $labels.node }} is unstable.
       action: Check its kubelet, its container runtime, its memory and its network. Drain it until it is repaired.
       link: *node
 

@@ -47,7 +47,8 @@ func (c *converter) spec(p *corev1.Pod) *state.PodSpec {
 	}
 	s.LowPriority = p.Spec.Priority != nil && *p.Spec.Priority < 0
 	hasOwnScheduler := p.Spec.SchedulerName != "" && p.Spec.SchedulerName != corev1.DefaultSchedulerName
-	s.CustomScheduling = hasOwnScheduler || len(p.Spec.ResourceClaims) > 0
+	s.CustomScheduling = hasOwnScheduler || p.Spec.SchedulingGroup != nil
+	s.ClaimsDevices = len(p.Spec.ResourceClaims) > 0
 	for i := range p.Spec.InitContainers {
 		container, role := &p.Spec.InitContainers[i], state.Init
 		if container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways {

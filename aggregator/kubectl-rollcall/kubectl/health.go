@@ -78,7 +78,8 @@ func readHealth(ctx context.Context, c *client.Client, namespace string, w state
 	return &all[0], nil
 }
 
-// listHealth returns the current workloads that a query selects, without reading their requests.
+// listHealth returns the current workloads that a query selects, without reading their requests. Their problems begin
+// with the failures of the control plane.
 func listHealth(ctx context.Context, c *client.Client, namespace string, q url.Values) ([]apiv1.WorkloadHealth, error) {
 	q.Set("cached", "true")
 	q.Set("limit", strconv.Itoa(maxWorkloads))
@@ -88,6 +89,9 @@ func listHealth(ctx context.Context, c *client.Client, namespace string, q url.V
 	}
 	if err != nil {
 		return nil, err
+	}
+	for i := range resp.Health {
+		resp.Health[i].Problems = slices.Concat(resp.ControlPlane, resp.Health[i].Problems)
 	}
 	return resp.Health, nil
 }

@@ -48,7 +48,7 @@ func newHealth(o *options) *cobra.Command {
 				}
 				covered := coverage{current: resp.Coverage}
 				return &overview{
-					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, Unready: resp.Unready, RolloutsSince: resp.RolloutsSince,
+					Items: resp.Health, Total: resp.Total, Critical: resp.Critical, Warning: resp.Warning, Unready: resp.Unready, ControlPlane: resp.ControlPlane, RolloutsSince: resp.RolloutsSince,
 					Impending: resp.Impending, Unchecked: resp.Unchecked, TrafficWarnings: resp.TrafficWarnings,
 					verdict: covered.verdict(), coverage: covered, namespace: namespace, search: search, now: o.now(),
 				}, nil
@@ -135,6 +135,7 @@ type overview struct {
 	Warning         int                    `json:"warning"`
 	Unready         int                    `json:"unready,omitempty"`
 	Impending       int                    `json:"impending,omitempty"`
+	ControlPlane    []problems.Problem     `json:"controlPlane,omitempty"`
 	RolloutsSince   int64                  `json:"rolloutsSince,omitempty"`
 	Unchecked       []problems.Unchecked   `json:"unchecked,omitempty"`
 	TrafficWarnings []string               `json:"trafficWarnings,omitempty"`
@@ -286,6 +287,9 @@ func countField(n *int) string {
 }
 
 func (r *overview) remarks() (lines []string) {
+	for _, p := range r.ControlPlane {
+		lines = append(lines, p.Detail)
+	}
 	switch {
 	case r.Total > len(r.Items):
 		lines = append(lines, fmt.Sprintf("Only the first %d of %d workloads are listed; see --limit. In all, problems were found in %d.", len(r.Items), r.Total, r.Critical+r.Warning))

@@ -55,6 +55,9 @@ func healthServer(t *testing.T) string {
 			fmt.Fprintf(w, `{"health":[%s],"total":1,%s}`, checkout, whole)
 		case selector == "Deployment/nopods", selector == "shop/nopods":
 			fmt.Fprintf(w, `{"health":[%s],"total":1,%s}`, noPods, whole)
+		case r.PathValue("namespace") == "stalled":
+			const stalled = `{"type":"controllers_stalled","severity":"critical","detail":"The controllers are not acting."}`
+			fmt.Fprintf(w, `{"health":[%s],"total":1,"controlPlane":[%s],%s}`, noPods, stalled, whole)
 		case r.PathValue("namespace") == "down":
 			fmt.Fprintf(w, `{"health":[%s],"total":2,"unready":1,"trafficWarnings":["the targets are down"],%s}`, down, whole)
 		default:
@@ -100,7 +103,7 @@ func TestHealth(t *testing.T) {
 		"workload deploy/checkout -n shop --since 1h", "workload deploy/checkout -n shop --since 1h --at 03:12",
 		"workload nopods -n shop", "workload deploy/nopods -n shop", "workload deploy/nopods -n shop -o patch",
 		"workload hpa/checkout -n shop --since 1h", "workload hpa/none -n shop", "health -n shop --search deploy/checkout", "health -n shop --search sts/checkout",
-		"health -n down", "problems -n down",
+		"health -n down", "problems -n down", "health -n stalled",
 		"health -n running", "health -n running -o wide", "health -n running -o csv", "health -n running --no-headers", "problems -n running",
 	} {
 		fmt.Fprintln(&all, "\n# kubectl rollcall", line)

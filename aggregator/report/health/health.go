@@ -57,6 +57,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.HealthRequest) (*apiv1.Heal
 	request := apiv1.ProblemRequest{Namespace: q.Namespace, Timeout: q.Timeout, Selection: problems.Selection{Workload: q.Workload}}
 	unchecked, covered, err := s.Facts.WorkloadFacts(ctx, request, func(f *problems.Facts, covered *coverage.Coverage) {
 		list = s.worstOf(newInventory(f, covered, rollouts.last, others), q)
+		list.ControlPlane = f.ControlPlane()
 	})
 	if err != nil {
 		return nil, coverage.Coverage{}, err

@@ -88,7 +88,7 @@ func (all *inventory) describe(ref state.Ref) apiv1.WorkloadHealth {
 		Problems: own.problems, Images: own.images(), LastRollout: all.rollouts[ref].At, Undo: all.undo(ref),
 	}
 	if own.cronJob != nil {
-		w.Schedule = health.ScheduleOf(own.cronJob)
+		w.Schedule = scheduleOf(own.cronJob)
 	}
 	if all.arePodsCurrent {
 		count, last := own.restarts()

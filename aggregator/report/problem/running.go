@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -36,7 +37,7 @@ func (r *run) readRunning() {
 		if isOfCluster {
 			isWanted = !r.nodes.Empty()
 		}
-		if why := all.Outdated[t]; why != "" && isWanted && !r.isSkipped(t) {
+		if why := cmp.Or(all.Outdated[t], all.Incomplete[t]); why != "" && isWanted && !r.isSkipped(t) {
 			r.skip(why, t)
 		}
 	}

@@ -99,13 +99,23 @@ func (j *judge) checkEntry(l List, p Problem) {
 	}
 	for _, topic := range topics {
 		isTrue := slices.ContainsFunc(j.Faults, func(f *Fault) bool {
-			isRecent := f.From <= l.At && l.At <= f.To+f.Kind.measuredFor+listDelay
+			isRecent := f.From <= l.At && l.At <= j.visibleEnd(f)+f.Kind.measuredFor+listDelay
 			return f.Kind.isReportedBy(topic) && p.concerns(f.Subject) && (isRecent || j.isFrozen(f, l.At))
 		})
 		if !isTrue {
 			j.report(Violation{RecoveryIsShown, p.subject(), topic, l.At, fmt.Sprintf("the list of %s states %s as current: %s", l.Aggregator, topic, p.Detail)})
 		}
 	}
+}
+
+// visibleEnd returns when the end of a fault could first be seen. That is later if the API server was down at the time.
+func (j *judge) visibleEnd(f *Fault) time.Duration {
+	for _, outage := range j.Faults {
+		if f.Kind.hasBreaks && outage.Kind == apiServerDown && outage.contains(f.To) {
+			return outage.To + apiCheckTime
+		}
+	}
+	return f.To
 }
 
 // isReportedBy reports whether an alert or a type of problem may report the kind of fault.

@@ -22,6 +22,8 @@ type outage struct {
 	began time.Time
 	// downtime omits the moments in which a crashing pod is ready.
 	downtime time.Duration
+	// serving is the length of the present break, in which pods that will crash serve in turn.
+	serving time.Duration
 	// isStart is set for a creation, a start from zero, or a rollout that may stop all pods.
 	isStart bool
 	// lostNode is set if a pod's node is off, and mayMove if Kubernetes is then expected to replace the pod.
@@ -76,6 +78,7 @@ func (o *outage) update(w *kubemodel.Workload, c *kubemodel.Cluster) {
 	if !slices.ContainsFunc(w.Pods, (*kubemodel.Pod).IsServing) && !isUnseen {
 		o.downtime += kubemodel.Tick
 	}
+	o.noteBreak(slices.ContainsFunc(w.Pods, (*kubemodel.Pod).IsServing))
 	hasReplicaSets := w.Kind == deployment || w.Kind == rollout
 	mayStopAllPods := !hasReplicaSets || w.Recreate
 	if w.RollingOut && mayStopAllPods && now.Sub(o.began) <= rolloutLag {
@@ -97,6 +100,19 @@ func (o *outage) update(w *kubemodel.Workload, c *kubemodel.Cluster) {
 		o.isBroken = o.isBroken || (w.Recreate && w.RollingOut) // The rollout waits for the end of this pod.
 		isNodeGoing := p.Node.Spot || !p.Node.Exists()
 		o.mayMove = o.mayMove || hasReplicaSets || (w.Kind != daemonSet && isNodeGoing)
+	}
+}
+
+// noteBreak begins the wait anew if pods have served for so long that the outage looks over, before its message was due.
+func (o *outage) noteBreak(isServing bool) {
+	const longestBreak = 55 * time.Second
+	o.serving += kubemodel.Tick
+	if !isServing {
+		o.serving = 0
+	}
+	if o.serving >= longestBreak && o.overdueFor <= messageDelay {
+		o.downtime = 0
+		o.overdueFor = 0
 	}
 }
 

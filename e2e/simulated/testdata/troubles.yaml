@@ -4,6 +4,7 @@
 # The annotations describe each object at second 570:
 #   alerts    the rules whose conditions hold for it. It must have the same problems; see problemOfAlert.
 #   problems  its problems, if they differ on purpose. The reason is in "because".
+#   pods      "none" for a workload that lacks the ready pods that its status counts. The test adds those of the others.
 #   volume    what the kubelet reports about a claim; see volumeSample.
 #
 # The alerts of an autoscaler are listed at its workload.
@@ -465,6 +466,12 @@ kind: Deployment
 metadata: {namespace: shop, name: stuck, annotations: {alerts: DeploymentRolloutStuck}}
 spec: {replicas: 2}
 status: {readyReplicas: 1, conditions: [{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: shop, name: outdated, annotations: {alerts: WorkloadDown, pods: none}}
+spec: {replicas: 1}
+status: {readyReplicas: 1, availableReplicas: 1}
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -51,10 +51,11 @@ type Response struct {
 	NoPods    bool
 	Alerting  *problems.Alerting
 
-	// Health, Critical, Warning, Unready, Impending and RolloutsSince are those of [apiv1.HealthList].
+	// Health, Critical, Warning, Unready, Impending, ControlPlane and RolloutsSince are those of [apiv1.HealthList].
 	Health                     []apiv1.WorkloadHealth
 	Critical, Warning, Unready int
 	Impending                  int
+	ControlPlane               []problems.Problem
 	RolloutsSince              int64
 
 	// Total counts the items, events, volumes or problems before the limit was applied.

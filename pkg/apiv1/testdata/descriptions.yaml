@@ -455,6 +455,7 @@
     warning: How many have only warnings.
     unready: How many lack ready pods, but have no problem.
     impending: How many of the unready workloads have `impending`.
+    controlPlane: The failures of the control plane, which may be the cause of any other problem.
     rolloutsSince: The time from which rollouts are known.
     unchecked: The types of problems that could not be checked in full.
     trafficWarnings: What the figures in `traffic` lack. `coverage` and `partial` do not concern them.

@@ -15,7 +15,7 @@ type Nodes func(name string) *state.Object
 // AwaitsNodes reports whether the outage is of a DaemonSet or of static pods, and all pods are on nodes that are not ready, are new,
 // or have only just returned. Such a fault is the node's. A pod that does not exist is a fault of the DaemonSet.
 func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
-	if !o.isBoundToNodes() || len(pods) == 0 {
+	if !isBoundToNodes(o.history.Kind) || len(pods) == 0 {
 		return false
 	}
 	if r := OfWorkload(o.history.Kind, o.history.Last()); r != nil && len(pods) < r.Desired {
@@ -36,8 +36,8 @@ func (o *Outage) AwaitsNodes(pods []*state.Object, nodes Nodes) bool {
 	return true
 }
 
-func (o *Outage) isBoundToNodes() bool {
-	return o.history.Kind == state.KindDaemonSet || o.history.Kind == state.KindStaticPod
+func isBoundToNodes(kind state.Kind) bool {
+	return kind == state.KindDaemonSet || kind == state.KindStaticPod
 }
 
 // Moving reports whether the outage is of a workload that has lost its nodes, and may still end by itself. pods includes
@@ -65,7 +65,7 @@ func (o *Outage) Moving(pods []*state.Object, nodes Nodes) bool {
 func (o *Outage) replaces(pod, node *state.Object) bool {
 	wasLost := IsLost(node) || o.sawReturnOf(node)
 	switch {
-	case !wasLost, o.isBoundToNodes():
+	case !wasLost, isBoundToNodes(o.history.Kind):
 		return false
 	case o.history.Kind == state.KindDeployment, replicaSetOf(pod) != "":
 		return true

@@ -16,13 +16,13 @@ func (o *Outage) Excuse(pods []*state.Object, nodes Nodes) string {
 	switch {
 	case o.AwaitsNodes(pods, nodes):
 		return "the nodes of its pods are not ready, or only just"
-	case len(pods) == 0 && o.isStart() && o.history.Last().Resource.Value("kube_deployment_spec_paused") == 1:
+	case len(pods) == 0 && o.isStart() && isPaused(o.history.Last()):
 		return "its workload has been paused before its start"
 	case len(live) == 0 || slices.ContainsFunc(live, hasFailed):
 		return ""
 	case o.isStart() && all(live, IsHeldBack):
 		return "a scheduling gate or a custom scheduler holds its pods back"
-	case o.Seconds < startPatience && all(live, o.isFromOperator):
+	case o.Seconds < startPatience && all(live, o.isFromOperator) && !o.hasFailedAfterStart():
 		return "its operator has replaced its pods, which are starting"
 	case all(live, o.isWaitingPlaceholder):
 		return "its pods have a negative priority, and wait for room"
@@ -39,6 +39,10 @@ func (o *Outage) Excuse(pods []*state.Object, nodes Nodes) string {
 
 func all(pods []*state.Object, is func(*state.Object) bool) bool {
 	return !slices.ContainsFunc(pods, func(pod *state.Object) bool { return !is(pod) })
+}
+
+func isPaused(workload *state.Object) bool {
+	return workload.Resource.Value("kube_deployment_spec_paused") == 1
 }
 
 func withoutDeleted(pods []*state.Object) []*state.Object {
@@ -59,6 +63,12 @@ func IsHeldBack(pod *state.Object) bool {
 	reason := state.ConditionOf(pod.Pod.Conditions, "PodScheduled").Reason
 	isQueued := reason == "" && pod.Pod.Spec.CustomScheduling
 	return pod.Pod.Node == "" && (reason == "SchedulingGated" || isQueued)
+}
+
+// AwaitsQueue reports whether some pods are held back, and all the others are ready or are being deleted.
+func AwaitsQueue(pods []*state.Object) bool {
+	unready := slices.DeleteFunc(slices.Clone(pods), func(pod *state.Object) bool { return !OfPod(pod).Lacks() })
+	return len(unready) > 0 && all(unready, IsHeldBack)
 }
 
 // isFromOperator reports whether an owner whose object is not recorded has created a pod at the start of the outage. Nothing

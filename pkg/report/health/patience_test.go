@@ -75,3 +75,40 @@ func TestOnlySpotNodesMayBeReclaimed(t *testing.T) {
 		}
 	}
 }
+
+func TestAwaitsQueue(t *testing.T) {
+	pod := func(node string, condition state.Condition) *state.Object {
+		return &state.Object{Pod: &state.Pod{Node: node, Phase: "Pending", Spec: new(state.PodSpec), Conditions: []state.Condition{condition}}}
+	}
+	gated := pod("", state.Condition{Type: "PodScheduled", Reason: "SchedulingGated"})
+	ready := pod("n1", state.Condition{Type: "Ready", Status: "True"})
+	failing := pod("n1", state.Condition{Type: "Ready", Status: "False"})
+	for name, tt := range map[string]struct {
+		pods []*state.Object
+		want bool
+	}{
+		"the new pod is gated": {[]*state.Object{ready, gated}, true},
+		"another one fails":    {[]*state.Object{failing, gated}, false},
+		"a pod does not exist": {[]*state.Object{ready}, false},
+	} {
+		if got := AwaitsQueue(tt.pods); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestOperatorsPodsHaveTimeOnlyUntilOneIsReady(t *testing.T) {
+	version := func(seconds int64, ready int) state.Version {
+		return state.Version{At: now - seconds, Object: CountedByPods("Cluster", now-200, ready, 1)}
+	}
+	pods := []*state.Object{{Created: now - 200, Pod: &state.Pod{Node: "n1", Spec: new(state.PodSpec)}}}
+	for isExcused, versions := range map[bool][]state.Version{
+		true:  {version(9000, 1), version(200, 0)},
+		false: {version(200, 0), version(190, 1), version(135, 0)},
+	} {
+		outage := LastOutage(&state.History{Ref: state.Ref{Kind: "Cluster"}, Versions: versions}, now)
+		if why := outage.Excuse(pods, func(string) *state.Object { return nil }); (why != "") != isExcused {
+			t.Errorf("got the excuse %q, want one: %t", why, isExcused)
+		}
+	}
+}

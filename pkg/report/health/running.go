@@ -100,11 +100,21 @@ func (w *Workload) IsOutageImpending() bool {
 	if len(w.Pods) > 0 && all(w.Pods, mayWaitForever) {
 		return false
 	}
+	if isBoundToNodes(w.Kind) && len(w.Pods) > 0 && all(w.Pods, isOnLostNode) {
+		return false
+	}
 	if w.Controller != nil {
-		return w.Controller.Deleting == 0
+		neverStarts := len(w.Pods) == 0 && isPaused(w.Controller) && StatusOf(w.Kind, w.Controller).Existing == 0
+		return w.Controller.Deleting == 0 && !neverStarts
 	}
 	runsForever := func(pod *state.Object) bool { return pod.Pod.Spec.RestartPolicy == "Always" }
 	return w.Kind != state.KindPod && (w.isOfReplicaSets() || slices.ContainsFunc(w.Pods, runsForever))
+}
+
+// isOnLostNode reports whether a pod is not ready although its containers are, as the node controller leaves it.
+func isOnLostNode(pod *state.Object) bool {
+	isUnready := func(c state.ContainerStatus) bool { return !c.Ready }
+	return len(pod.Pod.Containers) > 0 && !slices.ContainsFunc(pod.Pod.Containers, isUnready)
 }
 
 // mayWaitForever reports whether a pod has no node because it is a placeholder, or is held back.

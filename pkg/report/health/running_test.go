@@ -39,6 +39,7 @@ func TestReadinessFollowsPods(t *testing.T) {
 	up := podWith(1, "a")
 	down := unready(func(*state.Pod) {})
 	silent := unready(func(p *state.Pod) { p.Conditions = nil })
+	stranded := unready(func(p *state.Pod) { p.Containers = []state.ContainerStatus{{Ready: true}} })
 	task := unready(func(p *state.Pod) { p.Spec.RestartPolicy = "Never" })
 	placeholder := unready(func(p *state.Pod) { p.Node, p.Spec.LowPriority = "", true })
 	sets := []*state.History{replicaSetWanting("a", 1, 4), replicaSetWanting("b", 2, 1)}
@@ -58,6 +59,7 @@ func TestReadinessFollowsPods(t *testing.T) {
 		"a database":             {Workload{"Cluster", nil, pods{up, up}, nil}, "2 ready", false},
 		"a database is down":     {Workload{"Cluster", nil, pods{down}, nil}, "0 ready, 1 not ready", true},
 		"a task":                 {Workload{"Workflow", nil, pods{task}, nil}, "0 ready, 1 not ready", false},
+		"its node is lost":       {Workload{state.KindStaticPod, nil, pods{stranded}, nil}, "0 ready, 1 not ready", false},
 		"a bare pod":             {Workload{state.KindPod, nil, pods{down}, nil}, "0 of 1 ready", false},
 	} {
 		got := test.workload.Readiness().String()

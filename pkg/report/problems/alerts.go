@@ -159,6 +159,9 @@ func (f *Facts) problemOf(a Firing) Problem {
 		Type: Alert, Severity: Warning, Kind: a.Object.Kind, Namespace: a.Object.Namespace, Name: a.Object.Name, Container: a.Container,
 		Since: a.Since, Count: 1, Detail: a.detail(),
 	}
+	if t, ok := RunningTypeOf(a.Name); ok && a.Builtin && t.IsOfControlPlane() { // It stays first while it is held.
+		p.Type = t
+	}
 	if a.Critical {
 		p.Severity = Critical
 	}

@@ -92,7 +92,7 @@ func Find(f *Facts, limit int) List {
 		holdStates(all)
 	}
 	all = append(all, slices.DeleteFunc(shortages(f), isOther)...)
-	all = slices.Concat(all, f.APIServer.problems(f.Now), f.runningProblems(true)) // They concern any selection.
+	all = append(all, f.ControlPlane()...) // They concern any selection.
 	all = withAlerts(f, f.Alerts, all, selects)
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {

@@ -40,6 +40,9 @@ func (f *Facts) wouldMissEnd(a Firing) bool {
 	if a.Name == RequestsFailingAlert {
 		return f.requestsMayFail(a.Object)
 	}
+	if a.Name == WorkloadDownAlert && f.Running != nil && f.Running.Outdated[NoReadyPod] != "" {
+		return true
+	}
 	return restsOnStates(a.Name) && (f.StatesAreOutdated || slices.Contains(f.UnwatchedKinds, a.Object.Kind))
 }
 
@@ -165,11 +168,18 @@ func containersRun(pod *state.Object, name string) bool {
 	return len(pod.Pod.Containers) > 0 && !slices.ContainsFunc(pod.Pod.Containers, isDown)
 }
 
-// failsDifferently reports whether a container that could not start has run since, as that of a pod with the same name may have.
+// failsDifferently reports whether a container that could not start has run since, or the reverse. Its pod may have been
+// replaced by one with the same name.
 func failsDifferently(pod *state.Object, a Firing) bool {
 	c := statusOf(pod, a.Container)
-	hasRun := c.Terminated != nil || c.Waiting == "CrashLoopBackOff"
-	return a.Name == "ContainerCannotStart" && hasRun
+	switch a.Name {
+	case "ContainerCannotStart":
+		return c.Terminated != nil || c.Waiting == "CrashLoopBackOff"
+	case "ContainerCrashLooping":
+		return whyNotStarted(pod, c) != ""
+	default:
+		return false
+	}
 }
 
 func (f *Facts) hasUnscheduledPod(namespace string) bool {

@@ -72,6 +72,7 @@ func TestAlertsAfterARecovery(t *testing.T) {
 		"a pod is still missing":       {"StatefulSetReplicasMissing", workload, ready(1), true},
 		"the container has started":    {"ContainerCannotStart", pod, runs, false},
 		"it has started and ended":     {"ContainerCannotStart", pod, func(f *Facts) { f.pod("cart-0", status{Terminated: ended("Error", 1, 1, 20)}) }, false},
+		"its successor has no image":   {"ContainerCrashLooping", pod, func(f *Facts) { f.waiting("cart-0", 10, "", status{Waiting: "ErrImagePull"}) }, false},
 		"the container still waits":    {"ContainerCannotStart", pod, isCreated, true},
 		"the pod is gone":              {"ContainerCrashLooping", pod, nothing, false},
 		"the pod is unknown":           {"ContainerCrashLooping", pod, watchFails, true},

@@ -63,8 +63,10 @@ type RunningFindings struct {
 	Workloads map[state.Ref]*state.History
 	// Outdated has the reason for each check that cannot be made now. Its results are then the last known ones.
 	Outdated map[Type]string
-	// Undecided has the faults that a new aggregator sees, but has not seen for long enough. One without an object stands
-	// for all of its type.
+	// Incomplete has the reason for each check that may miss problems, such as a right that Rollcall lacks.
+	Incomplete map[Type]string
+	// Undecided has the faults that are no problems, but have not been seen to end: a new aggregator has not seen them for
+	// long enough, or their evidence is gone. One without an object stands for all of its type.
 	Undecided map[Identity]bool
 }
 
@@ -97,6 +99,11 @@ func (f *Facts) runningProblems(ofControlPlane bool) (all []Problem) {
 		all = append(all, p)
 	}
 	return all
+}
+
+// ControlPlane returns the failures of the control plane, and of Rollcall's connection to it, the worst first.
+func (f *Facts) ControlPlane() []Problem {
+	return slices.SortedFunc(slices.Values(append(f.APIServer.problems(f.Now), f.runningProblems(true)...)), compare)
 }
 
 // stuckObjects lists the nodes that flap, the workloads whose pods are refused, and the overdue CronJobs.

@@ -107,7 +107,8 @@ export class HealthView {
    */
   draw(all, found, isFirst) {
     const { health, total, rolloutsSince, unchecked = [] } = found;
-    replace(this.verdict, summary(all, this.namespace));
+    const failures = (all.controlPlane ?? []).map(({ detail }) => h('b', { class: 'bad' }, `${detail} `));
+    replace(this.verdict, failures, summary(all, this.namespace));
     const note = [
       health.length < total && `The table has the first ${health.length} of ${count(total, 'workload')}.`,
       'Requests, errors and latency cover the last 5 minutes. Restarts are those of the current pods.',
@@ -137,8 +138,8 @@ export class HealthView {
  * @param {string} [namespace]
  * @returns {Child}
  */
-function summary({ health, total, critical, warning, unready = 0, unchecked = [], coverage }, namespace) {
-  const hasOutage = health.some(({ trafficOutage }) => trafficOutage);
+function summary({ health, total, critical, warning, unready = 0, unchecked = [], controlPlane, coverage }, namespace) {
+  const hasOutage = Boolean(controlPlane) || health.some(({ trafficOutage }) => trafficOutage);
   const isWhole = coverage.complete && !unchecked.some(hasFailed) && !hasOutage;
   if (!total) return namespace ? 'No workload is known in this namespace. Check its name.' : 'No workload is known.';
   const lacking = count(unready, 'workload lacks', 'workloads lack');

@@ -38,7 +38,7 @@ export class Replicas {
    */
   constructor(page, workload) {
     this.workload = workload;
-    this.chart = new QueryChart(page, 'Pods', wholeNumbers);
+    this.chart = new QueryChart(page, 'Pods, as the controller reports them', wholeNumbers);
     this.element = h('section', { id: 'replicas', class: 'pair', hidden: true }, this.chart.element, this.explanation);
   }
 

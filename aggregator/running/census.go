@@ -71,7 +71,7 @@ func inNamespace(namespace string, owner state.Owner) state.Ref {
 	return state.Ref{Kind: owner.Kind, Namespace: namespace, Name: owner.Name}
 }
 
-// mayRunForever reports whether an owner can be that of a service. A pod without an owner is usually an experiment.
+// mayRunForever reports whether the pods of an owner can be a service. A pod without an owner is usually an experiment.
 func mayRunForever(w state.Ref) bool {
 	others := []state.Kind{"", state.KindPod, state.KindJob, state.KindCronJob, state.KindNode}
 	return !slices.Contains(others, w.Kind) && len(w.Kind) <= maxOwnerName && len(w.Name) <= maxOwnerName

@@ -21,8 +21,8 @@ const (
 	replacementTime = 40
 )
 
-// outages follows the workloads whose readiness only their pods show. It gives each a history like that of a recorded
-// workload, so that [health.Outage] judges all alike.
+// outages follows the workloads whose readiness only their pods show. It gives each a history, as a recorded
+// workload has, so that [health.Outage] judges all alike.
 type outages struct {
 	// checked is the time of the last census.
 	checked int64

@@ -20,7 +20,7 @@ type scheduling struct {
 
 func (s *scheduling) add(ref state.Ref, o *state.Object) {
 	scheduled := state.ConditionOf(o.Pod.Conditions, "PodScheduled")
-	// A static pod, or one like that of kubectl debug, names its node itself. It looks as if it had been scheduled.
+	// A static pod names its node itself, and so does the pod of kubectl debug. Both look as if they had been scheduled.
 	mayNameNode := o.Pod.Node != "" && (len(o.Owners) == 0 || o.Owners[0].Kind == state.KindNode)
 	switch {
 	case o.Pod.Spec.CustomScheduling, mayNameNode, scheduled.Reason == "SchedulingGated":

@@ -30,7 +30,7 @@ extraSecretMounts:
 config:
   route:
     receiver: people
-    # A group is one incident in PagerDuty, and an open incident pages nobody again.
+    # A group is one incident in PagerDuty, and an open incident does not page again.
     group_by: [cluster, alertname, namespace, workload_kind, workload, deployment, statefulset, daemonset, cronjob]
     group_wait: 30s
     repeat_interval: 4h

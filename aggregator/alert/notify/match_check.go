@@ -15,7 +15,7 @@ import (
 // Names are the values that a selector can match at the moment.
 type Names struct {
 	Namespaces []string `json:"namespaces"`
-	// LacksNamespaces is set if Namespaces are not watched. The list then has only those of current alerts.
+	// LacksNamespaces is set if Namespaces are not watched. The list then has only the namespaces of current alerts.
 	LacksNamespaces bool `json:"lacksNamespaces,omitempty"`
 	// Rules has the alerting rules that are evaluated. Several may have the same name.
 	Rules []Rule `json:"rules"`

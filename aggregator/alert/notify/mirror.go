@@ -25,7 +25,9 @@ const (
 	mirrorStep = 3 * time.Second
 	// Before it creates a silence, an aggregator waits for a random part of maxStagger, and for gossipWait for each of
 	// up to maxTurns earlier instances. Instances pass on a few silences every 200 ms.
-	maxStagger, gossipWait, maxTurns = 3 * time.Second, 2 * time.Second, 2
+	maxStagger = 3 * time.Second
+	gossipWait = 2 * time.Second
+	maxTurns   = 2
 	// maxMirrored limits the firing alerts that get a silence, and maxSilenceBytes the size of each. That is about 60 labels.
 	maxMirrored, maxSilenceBytes = 1000, 5 << 10
 	// Alertmanager keeps expired silences for five days. These limit their size, so that a rule whose labels keep changing

@@ -84,7 +84,7 @@ func (n *Node) Reconnect() { n.Off = false }
 // IsMarked reports whether the node controller has marked the node as unreachable.
 func (n *Node) IsMarked() bool { return n.status.unreachable }
 
-// Drain cordons the node, and evicts all pods but those of DaemonSets.
+// Drain cordons the node, and evicts all pods that belong to no DaemonSet.
 func (n *Node) Drain() {
 	n.Cordoned = true
 	n.edits++

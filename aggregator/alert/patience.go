@@ -25,7 +25,9 @@ const (
 // deferExpected returns the alerts that a job has just fired to the state pending, if their objects show that the fault is expected.
 // An alert that already fires is never withdrawn.
 func (m *Manager) deferExpected(j job, w *workloads, down downTargets) {
-	if !m.adapts(j.group) {
+	// The current objects show nothing about a backfill's time.
+	isPast := slices.ContainsFunc(m.cfg.Backfill, func(at time.Time) bool { return !at.Before(j.at) })
+	if !m.adapts(j.group) || isPast {
 		return
 	}
 	for _, e := range j.alerts {

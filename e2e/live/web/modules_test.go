@@ -82,7 +82,7 @@ func testAlertMarks(b *tab, s *story) {
 	for _, test := range []struct{ fields, want string }{
 		{``, "critical It is down.Look."},
 		{`recovered: true, ` + kept, "quiet Recovered, but not resolved yet: It is down."},
-		{kept, "quiet Not seen in the last evaluation, but not resolved yet: It is down."},
+		{kept, "critical Not seen in the last evaluation, but not resolved yet: It is down.Look."},
 		{`held: "no data", ` + kept, "critical It is down.Look.The alert keeps its state: no data"},
 		{`state: "pending"`, "critical It is down.It starts.Look."},
 	} {

@@ -421,7 +421,7 @@ export class AlertsView {
     const end = endOf(alert);
     const note = alert.state === 'pending' ? annotations.evaluation_note : undefined;
     let tone = level === 'critical' ? 'critical' : 'warning';
-    if (silence || end || level === 'none' || level === 'info') tone = 'quiet';
+    if (silence || alert.recovered || level === 'none' || level === 'info') tone = 'quiet';
     const body = h(
       'div',
       {},
@@ -431,7 +431,7 @@ export class AlertsView {
       text,
       message(labelText),
       message(note && inPageZone(note)),
-      !end && message(annotations.action),
+      !alert.recovered && message(annotations.action),
       silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
       alert.noReceiver && h('span', { class: 'message warm' }, 'No receiver gets this alert.'),
       !end && message(held && `The alert keeps its state: ${inPageZone(held)}`),

@@ -108,11 +108,13 @@ func (j *judge) checkEntry(l List, p Problem) {
 	}
 }
 
-// visibleEnd returns when the end of a fault could first be seen. That is later if the API server was down at the time.
+// visibleEnd returns when the end of a fault could first be seen. That is later if the API server was down at the time, or
+// the watches had not resumed yet.
 func (j *judge) visibleEnd(f *Fault) time.Duration {
 	for _, outage := range j.Faults {
-		if f.Kind.hasBreaks && outage.Kind == apiServerDown && outage.contains(f.To) {
-			return outage.To + apiCheckTime
+		unwatched := Span{outage.From, outage.To + apiCheckTime}
+		if f.Kind.hasBreaks && outage.Kind == apiServerDown && unwatched.contains(f.To) {
+			return unwatched.To
 		}
 	}
 	return f.To

@@ -13,8 +13,9 @@ const (
 	// apiServerFailures within apiServerWindow, in seconds, are flapping. An update may restart three API servers in turn.
 	apiServerFailures = 4
 	apiServerWindow   = 1200
-	// writePatience is how long writes may fail, in seconds. etcd refuses them for seconds while it elects a leader.
-	writePatience = 120
+	// writePatience is how long writes may fail, in seconds. etcd refuses them for seconds while it elects a leader. Checks
+	// and evaluations both run at full minutes, so a whole number of minutes would just miss an evaluation.
+	writePatience = 90
 )
 
 // An APIServer reports the checks of the API server. [apiserver.Monitor] implements it.

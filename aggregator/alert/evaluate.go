@@ -198,6 +198,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		return
 	}
 	covered, queryTime := &result.Result.Coverage, j.at.Add(-j.group.Offset)
+	m.excuseJournal(j.at, covered)
 	if off := sourcesOff(covered, queryTime); len(off) > 0 && (len(samples) == 0 || j.needs.absence) {
 		j.unavailable(off)
 		j.status.Prospect = NeedsSource

@@ -98,7 +98,9 @@ type Manager struct {
 	rules map[string]*scheduled
 	// started is when the aggregator became ready. It has not watched objects before that time.
 	started time.Time
-	store   storeState
+	// journalSince is the first time after a backfill for which the journal has values. It is zero without a backfill.
+	journalSince time.Time
+	store        storeState
 	// nextCheck is the earliest time at which urgent checks of selectors are finished again.
 	nextCheck time.Time
 	// sent holds the alerts of the last notification.

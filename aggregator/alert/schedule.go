@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // backfill runs the evaluations of [Config.Backfill].
@@ -13,16 +15,20 @@ func (m *Manager) backfill(ctx context.Context) {
 	if len(m.cfg.Backfill) == 0 {
 		return
 	}
-	for _, r := range m.rules {
-		if r.needs != nil && r.needs.journal {
-			r.notBefore = m.started.Add(m.env.Delay) // The journal has no past, and begins within a slot.
-		}
-	}
+	m.journalSince = m.started.Add(m.env.Delay) // The journal begins within a slot.
 	now := m.started.Add(-m.env.Delay)
 	m.started = m.cfg.Backfill[0].Add(-m.cfg.Interval)
 	for _, at := range append(slices.Clone(m.cfg.Backfill), now) {
 		m.evaluateUnlessReplaced(ctx, m.due(at))
 		m.record(at)
+	}
+}
+
+// excuseJournal removes the journal's metrics from what an evaluation of a backfill lacks. The journal has no past,
+// and the rules must decide by their other series.
+func (m *Manager) excuseJournal(at time.Time, c *coverage.Coverage) {
+	if at.Before(m.journalSince) {
+		c.Unwatched = slices.DeleteFunc(c.Unwatched, func(a coverage.Absence) bool { return journal.Help[a.Kind] != "" })
 	}
 }
 

@@ -28,14 +28,14 @@ type Response struct {
 	TrafficWarnings []string
 	// Sum covers all workloads. It is nil if the aggregator is too old to compute it.
 	Sum *apiv1.Sum
-	// Seconds, WorkloadSeconds and Oldest are those of [apiv1.Retention].
+	// Seconds, WorkloadSeconds and Oldest are the fields of [apiv1.Retention].
 	Seconds, WorkloadSeconds, Oldest int64
 
 	Volumes []apiv1.Volume
-	// Containers has those whose memory grows.
+	// Containers lists the containers whose memory grows.
 	Containers []growth.Container
 
-	// Items, PeakStep, P95Step and StatesError are those of [top.Result].
+	// Items, PeakStep, P95Step and StatesError are the fields of [top.Result].
 	Items       []top.Item
 	PeakStep    int64
 	P95Step     int64
@@ -44,14 +44,14 @@ type Response struct {
 	// Events is sorted by time, newest first.
 	Events []events.Event
 
-	// Problems, Counts, Unchecked, NoPods and Alerting are those of [problems.List].
+	// Problems, Counts, Unchecked, NoPods and Alerting are the fields of [problems.List].
 	Problems  []problems.Problem
 	Counts    map[problems.Type]int
 	Unchecked []problems.Unchecked
 	NoPods    bool
 	Alerting  *problems.Alerting
 
-	// Health, Critical, Warning, Unready, Impending, ControlPlane and RolloutsSince are those of [apiv1.HealthList].
+	// Health, Critical, Warning, Unready, Impending, ControlPlane and RolloutsSince are the fields of [apiv1.HealthList].
 	Health                     []apiv1.WorkloadHealth
 	Critical, Warning, Unready int
 	Impending                  int
@@ -102,7 +102,7 @@ type Workload struct {
 	// Revisions lists the newest revisions of a single workload, oldest first. RevisionsNotListed counts the others.
 	Revisions          []Revision `json:"revisions,omitempty"`
 	RevisionsNotListed int        `json:"revisionsNotListed,omitempty"`
-	// The other fields are those of [apiv1.Workload].
+	// [apiv1.Workload] describes the other fields.
 	Verdict    string   `json:"verdict,omitempty"`
 	FitsNoNode bool     `json:"fitsNoNode,omitempty"`
 	Notes      []string `json:"notes,omitempty"`
@@ -118,7 +118,7 @@ type Workload struct {
 	TrafficNotes  []string             `json:"trafficNotes,omitempty"`
 }
 
-// A Revision summarizes the pods that were created from one template. Its fields are those of [apiv1.Revision].
+// A Revision summarizes the pods that were created from one template. [apiv1.Revision] describes its fields.
 type Revision struct {
 	Name       string              `json:"name"`
 	Current    bool                `json:"current,omitempty"`

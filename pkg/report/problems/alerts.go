@@ -88,14 +88,8 @@ var totals = map[Type]string{
 // withAlerts adds some firing alerts to grouped problems. An alert that reports the same as an entry
 // marks that entry. The others get one entry for each name and namespace.
 func withAlerts(f *Facts, alerts []Firing, listed []Problem, selects func(Problem) bool) []Problem {
-	entries := map[owner][]int{}
+	entries := byObject(listed)
 	for i, p := range listed {
-		for _, object := range append([]owner{ownerOf(&p)}, p.related...) {
-			entries[object] = append(entries[object], i)
-		}
-		if totals[p.Type] != "" {
-			entries[owner{namespace: p.Namespace}] = append(entries[owner{namespace: p.Namespace}], i)
-		}
 		if p.Type == NodeMissing && p.Count > 1 {
 			for _, m := range f.Missing {
 				node := owner{Owner: state.Owner{Kind: state.KindNode, Name: m.Node}}

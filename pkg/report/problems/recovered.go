@@ -11,7 +11,8 @@ func (a *Firing) StatesMayShowRecovery() bool {
 // Recovered reports for each of the alerts whether the states show that its fault is over. [Find] omits such an alert.
 // It needs only the states of objects, and of the API server.
 func (f *Facts) Recovered() []bool {
-	var entries map[owner][]*Problem
+	var all []Problem
+	var entries map[owner][]int
 	recovered := make([]bool, len(f.Alerts))
 	for i, a := range f.Alerts {
 		switch {
@@ -21,26 +22,26 @@ func (f *Facts) Recovered() []bool {
 		case f.hasRecovered(a):
 			// A pod in a crash loop is ready for moments, so the checks must agree. They read all pods, and run only once.
 			if entries == nil {
-				entries = byObject(append(merged(f, runChecks(f)), f.runningProblems(true)...))
+				all = append(merged(f, runChecks(f)), f.runningProblems(true)...)
+				entries = byObject(all)
 			}
 			subject := f.problemOf(a)
-			recovered[i] = !slices.ContainsFunc(entries[ownerOf(&subject)], func(p *Problem) bool { return reports(a, *p) })
+			recovered[i] = !slices.ContainsFunc(entries[ownerOf(&subject)], func(i int) bool { return reports(a, all[i]) })
 		}
 	}
 	return recovered
 }
 
-// byObject indexes problems by the objects whose alerts may report them.
-func byObject(all []Problem) map[owner][]*Problem {
-	index := map[owner][]*Problem{}
-	for i := range all {
-		p := &all[i]
-		objects := append([]owner{ownerOf(p)}, p.related...)
+// byObject returns the indexes of problems, by the objects whose alerts may report them.
+func byObject(all []Problem) map[owner][]int {
+	index := map[owner][]int{}
+	for i, p := range all {
+		objects := append([]owner{ownerOf(&p)}, p.related...)
 		if totals[p.Type] != "" {
 			objects = append(objects, owner{namespace: p.Namespace})
 		}
 		for _, object := range objects {
-			index[object] = append(index[object], p)
+			index[object] = append(index[object], i)
 		}
 	}
 	return index

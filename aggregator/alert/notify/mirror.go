@@ -90,8 +90,11 @@ func (m *mirror) update(ctx context.Context, api *silencesAPI, alerts []alert.Al
 	if wait > 0 && slices.ContainsFunc(writes, isNew) && sleep.For(ctx, wait) {
 		return m.update(ctx, api, alerts, 0)
 	}
-	obsolete := p.obsolete(step())
+	obsolete, replaced := p.obsolete(step())
 	writeErr := applyAll(step(), writes, api.put)
+	if writeErr == nil { // Otherwise a silence may lack its successor.
+		obsolete = append(obsolete, replaced...)
+	}
 	expireErr := applyAll(step(), obsolete, api.expire)
 	return p.omitted, cmp.Or(err, writeErr, expireErr)
 }

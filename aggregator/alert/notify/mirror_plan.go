@@ -164,10 +164,9 @@ func (p *mirrorPlan) silencedInTurns() []labels.Labels {
 	return all
 }
 
-// obsolete returns the silences to expire: first those whose origin is gone, and then, until ctx ends, duplicates and those that
+// obsolete returns the silences to expire. The origins of ended are gone. replaced has, until ctx ends, the duplicates and the silences that
 // cover too much. A silence whose alert is unknown stays otherwise, because another aggregator may have evaluated that alert first.
-func (p *mirrorPlan) obsolete(ctx context.Context) []storedSilence {
-	var ended, replaced []storedSilence
+func (p *mirrorPlan) obsolete(ctx context.Context) (ended, replaced []storedSilence) {
 	isLoading := p.index.Loading()
 	for _, l := range slices.SortedFunc(maps.Keys(p.inForce), labels.Compare) {
 		origin := p.covering[l]
@@ -188,5 +187,5 @@ func (p *mirrorPlan) obsolete(ctx context.Context) []storedSilence {
 			}
 		}
 	}
-	return append(ended, replaced...)
+	return ended, replaced
 }

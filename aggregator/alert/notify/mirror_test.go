@@ -54,7 +54,8 @@ func (m *mirrored) update(wantWrites, wantExpired int, alerts ...alert.Alert) {
 	m.t.Helper()
 	p := newMirrorPlan(newMirror(m.index, nil), slices.Clone(m.stored), alerts)
 	writes := p.writes(m.t.Context(), true)
-	obsolete := p.obsolete(m.t.Context())
+	ended, replaced := p.obsolete(m.t.Context())
+	obsolete := slices.Concat(ended, replaced)
 	m.omitted = p.omitted
 	if len(writes) != wantWrites || len(obsolete) != wantExpired {
 		m.t.Fatalf("%d silences are written and %d expired, want %d and %d", len(writes), len(obsolete), wantWrites, wantExpired)

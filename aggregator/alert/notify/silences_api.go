@@ -1,8 +1,10 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -136,20 +138,30 @@ func eachListed[T any](ctx context.Context, a *silencesAPI, u *url.URL, each fun
 		return err
 	}
 	defer response.Body.Close()
-	invalid := fmt.Errorf("the response is no list in JSON, takes too long, or exceeds %d MiB", maxList>>20)
-	decoder := json.NewDecoder(io.LimitReader(response.Body, maxList))
+	body := &io.LimitedReader{R: response.Body, N: maxList}
+	err = decodeList(json.NewDecoder(body), each)
+	switch {
+	case err == nil:
+		return nil
+	case body.N == 0:
+		return fmt.Errorf("the response exceeds %d MiB", maxList>>20)
+	case ctx.Err() != nil:
+		return errors.New("the response takes too long")
+	}
+	return errors.New("the response is no whole list in JSON") // The decoder's error could quote it.
+}
+
+func decodeList[T any](decoder *json.Decoder, each func(T)) error {
 	if start, err := decoder.Token(); err != nil || start != json.Delim('[') {
-		return invalid
+		return cmp.Or(err, errors.New("no array"))
 	}
 	for decoder.More() {
 		var element T
-		if decoder.Decode(&element) != nil {
-			return invalid
+		if err := decoder.Decode(&element); err != nil {
+			return err
 		}
 		each(element)
 	}
-	if _, err := decoder.Token(); err != nil {
-		return invalid
-	}
-	return nil
+	_, err := decoder.Token()
+	return err
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/unusable"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
-	"github.com/rollcall-metrics/rollcall/aggregator/report/growth"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -36,7 +35,6 @@ func alertLookback(resolution time.Duration) time.Duration {
 // alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
 type alerting struct {
 	manager    *alert.Manager
-	leaks      *growth.LeakSearch
 	unusable   *unusable.Finder
 	notifier   *notify.Notifier
 	silences   *silence.Index
@@ -70,9 +68,8 @@ func (w *wiring) wireAlerts() error {
 	if err != nil {
 		return err
 	}
-	leaks := new(growth.LeakSearch)
 	finder := new(unusable.Finder)
-	companions := []alert.Companion{leaks, w.searches}
+	companions := []alert.Companion{w.leaks, w.searches}
 	causes := []alert.Causes{finder, w.running}
 	cfg.PromQL.Journal.Add(w.running.Supply)
 	if w.requests != nil {
@@ -96,7 +93,6 @@ func (w *wiring) wireAlerts() error {
 	w.restored = manager.Restored
 	w.alerting = alerting{
 		manager:    manager,
-		leaks:      leaks,
 		unusable:   finder,
 		notifier:   notifier,
 		silences:   silences,

@@ -87,7 +87,7 @@ type membership struct {
 	expected  debug.Expected
 	file      *expected.File // nil without --expected-nodes-file
 	alone     bool           // see Config.Standalone
-	search    *search
+	search    *agentSearch
 
 	started time.Time    // when Run began; if alone, when New did
 	since   atomic.Int64 // when the roster started, in Unix nanoseconds
@@ -117,7 +117,7 @@ func newMembership(cfg Config, gossip *liveRoster, id *identity.Source, kube Con
 		// Other aggregators suggest that there are agents too, although the roster lists none.
 		listed = func() bool { return len(gossip.snapshot().ByRole(identity.Aggregator)) <= 1 }
 	}
-	m.search = &search{gossip: gossip, expected: m.expected.Nodes, listed: listed, needsKeys: kube.Authority != nil}
+	m.search = &agentSearch{gossip: gossip, expected: m.expected.Nodes, listed: listed, needsKeys: kube.Authority != nil}
 	m.search.ended.Store(cfg.Standalone)
 	return m, nil
 }

@@ -12,7 +12,7 @@ import (
 func TestOnceSettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &membership{started: time.Now(), gossip: new(liveRoster)} // which does not enter any roster
-		m.search = &search{gossip: m.gossip, expected: func() []string { return []string{"node-1"} }}
+		m.search = &agentSearch{gossip: m.gossip, expected: func() []string { return []string{"node-1"} }}
 		h := m.onceSettled(func() error { return nil }, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		for _, c := range []struct {
 			path string

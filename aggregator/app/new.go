@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/report/growth"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/problem"
 	"github.com/rollcall-metrics/rollcall/aggregator/requests"
 	"github.com/rollcall-metrics/rollcall/aggregator/running"
@@ -105,6 +106,7 @@ type wiring struct {
 	requests *requests.Checks // nil if scraping is off
 	running  *running.Monitor
 	searches *problem.Search
+	leaks    *growth.LeakSearch
 	alerting alerting
 	replays  alerts.ReplayLimit // shared by all ports
 

@@ -33,9 +33,9 @@ var (
 	errNoKeys    = errors.New("this aggregator has not read its keys from the API server since it started, so it cannot reach the agents")
 )
 
-// A search is the time after the start in which an aggregator cannot determine whether the agents are gone,
+// An agentSearch is the time after the start in which an aggregator cannot determine whether the agents are gone,
 // or have not found it yet. It is safe for concurrent use.
-type search struct {
+type agentSearch struct {
 	gossip   *liveRoster
 	expected func() []string // sorted
 	// listed reports whether an empty result of expected means that there are no nodes.
@@ -50,14 +50,14 @@ type search struct {
 	half  time.Time // when half of the agents were seen
 }
 
-func (s *search) begin() {
+func (s *agentSearch) begin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.began = time.Now()
 }
 
 // err returns an error while the search lasts.
-func (s *search) err() error {
+func (s *agentSearch) err() error {
 	if s.ended.Load() {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (s *search) err() error {
 }
 
 // count returns how many of some nodes have a live agent.
-func (s *search) count(nodes []string) (found int) {
+func (s *agentSearch) count(nodes []string) (found int) {
 	for _, agent := range s.gossip.snapshot().ByRole(identity.Agent) {
 		if _, ok := slices.BinarySearch(nodes, agent.Name); ok {
 			found++
@@ -86,7 +86,7 @@ func (s *search) count(nodes []string) (found int) {
 }
 
 // isOver records how many of the expected agents were found, and reports whether the search has ended.
-func (s *search) isOver(found, expected int) bool {
+func (s *agentSearch) isOver(found, expected int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if found > 0 && s.first.IsZero() {
@@ -101,7 +101,7 @@ func (s *search) isOver(found, expected int) bool {
 
 // unlessAlone returns a check of readiness that also passes, from then on, once the aggregator has found no
 // agent for settleTime.
-func (s *search) unlessAlone(check func() error) func() error {
+func (s *agentSearch) unlessAlone(check func() error) func() error {
 	var alone atomic.Bool
 	return func() error {
 		if s.err() != nil && s.foundNone() {
@@ -114,14 +114,14 @@ func (s *search) unlessAlone(check func() error) func() error {
 	}
 }
 
-func (s *search) foundNone() bool {
+func (s *agentSearch) foundNone() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.first.IsZero() && !s.began.IsZero() && time.Since(s.began) >= settleTime
 }
 
 // thenSlots returns a function like [snapshot.Snapshot.Slots] that first waits for the end of the search.
-func (s *search) thenSlots(newest *snapshot.Snapshot) func(context.Context) iter.Seq[*snapshot.View] {
+func (s *agentSearch) thenSlots(newest *snapshot.Snapshot) func(context.Context) iter.Seq[*snapshot.View] {
 	return func(ctx context.Context) iter.Seq[*snapshot.View] {
 		for s.err() != nil && ctx.Err() == nil {
 			time.Sleep(searchPoll)

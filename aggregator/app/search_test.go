@@ -10,7 +10,7 @@ func TestSearchEnds(t *testing.T) {
 	const expected = 4
 	for found, want := range []time.Duration{searchTime, minorityTime, restTime, restTime, 0} {
 		synctest.Test(t, func(t *testing.T) {
-			var s search
+			var s agentSearch
 			s.begin()
 			began := time.Now()
 			for !s.isOver(found, expected) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/capacity"
@@ -22,15 +23,20 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/requests"
 	"github.com/rollcall-metrics/rollcall/aggregator/running"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
 // wireChecks constructs the searches that run in the background, and the alerts.
 func (w *wiring) wireChecks(context.Context) error {
+	env := search.Env{Batch: w.evaluator.Batch, Resolution: w.cfg.Resolution}
+	w.searches = problem.NewSearch(env)
+	w.leaks = growth.NewLeakSearch(env)
 	if w.scraping != nil {
 		w.requests = requests.NewChecks(requests.Config{
 			Inputs: w.requestInputs(w.all), Events: event.Source{Fleet: w.all}, Revisions: w.workloads(w.all),
-			Batch: w.evaluator.Batch, Metrics: w.scraping.Catalog().NamesByNamespace, Ready: w.canQuery, Log: w.log,
+			Search: env, Metrics: w.scraping.Catalog().NamesByNamespace, Ready: w.canQuery, Log: w.log,
+			Alerts: func() []alert.Alert { return w.alerting.manager.Alerts(nil) },
 		})
 		w.run(w.requests.Failures.Run, w.requests.Rollouts.Run)
 	}
@@ -40,7 +46,6 @@ func (w *wiring) wireChecks(context.Context) error {
 	}
 	w.running = running.NewMonitor(w.recorder, server, w.log)
 	w.run(w.running.Run)
-	w.searches = &problem.Search{Batch: w.evaluator.Batch}
 	return w.wireAlerts()
 }
 
@@ -50,7 +55,7 @@ func (w *wiring) reports(source *fleet.Scoped) http.Handler {
 	workloads := w.workloads(source)
 	inputs := w.requestInputs(source)
 	evaluator := w.evaluator.WithFleet(source)
-	growing := &growth.Source{Policy: source.Policy(), Evaluator: evaluator, Search: w.alerting.leaks}
+	growing := &growth.Source{Policy: source.Policy(), Evaluator: evaluator, Search: w.leaks}
 	problems := &problem.Source{
 		Fleet: source, Search: w.searches, Leaks: growing, Alerts: w.alerts(source), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
 		Allocatable: w.kube.Allocatable, Shortages: w.forecast.Shortages, APIServer: w.plane.facts, Running: w.running.Findings,
@@ -90,7 +95,7 @@ func (w *wiring) requestInputs(source *fleet.Scoped) requests.Inputs {
 	trusted := append([]string{monitor.SystemNamespace}, w.cfg.Alerts.Rules.TrustedNamespaces...)
 	in := requests.Inputs{Objects: w.kube.Serving, Trusted: trusted, Shares: source.Policy().Shares}
 	if w.scraping != nil {
-		in.Store = requests.Evaluated{Evaluator: w.evaluator.WithFleet(source)}
+		in.Store = requests.Evaluated{Evaluator: w.evaluator.WithFleet(source), Jobs: w.scraping.Jobs()}
 	}
 	return in
 }

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -35,6 +37,32 @@ type charter struct {
 	mayRepeat bool
 	// floor and ceiling are as in [apiv1.TrafficChart].
 	floor, ceiling float64
+}
+
+// addVisibleCharts is like addCharts, but uses only the readings whose series the caller may see. Clients run the queries of
+// charts with their own rights.
+func (r *reader) addVisibleCharts(ctx context.Context, c choice, readings []reading, w *apiv1.Workload, p Span) {
+	hidden := map[*counts]bool{}
+	for _, one := range readings {
+		if f := one.feed; !f.isOfPods() && query.CallerOf(ctx) != nil {
+			hidden[one.counts] = len(r.shapeOf(ctx, f, f.selector(w, nil), f.requests(), p)) == 0
+		}
+	}
+	isHidden := func(one reading) bool { return hidden[one.counts] }
+	chosen := []reading{c.errors, c.rate, c.latency}
+	i := slices.IndexFunc(chosen, isHidden)
+	if i < 0 {
+		r.addCharts(ctx, c, w, p)
+		return
+	}
+	const note = "The charts lack the requests at %s, because you may not read its series. An administrator can share them."
+	addNote(w, note, cmp.Or(chosen[i].feed.proxy, "the collector"))
+	if visible := slices.DeleteFunc(slices.Clone(readings), isHidden); len(visible) > 0 {
+		r.addCharts(ctx, choose(visible), w, p)
+	}
+	if isHidden(c.errors) { // The chart would contradict the figure.
+		w.TrafficCharts = slices.DeleteFunc(w.TrafficCharts, func(chart apiv1.TrafficChart) bool { return chart.Figure == apiv1.ErrorsFigure })
+	}
 }
 
 // addCharts sets the charts of a workload, and the notes on those that it cannot have.

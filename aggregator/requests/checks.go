@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -27,7 +28,7 @@ type Checks struct {
 // NewChecks returns checks that have no results until their methods Run are called.
 func NewChecks(cfg Config) *Checks {
 	rollouts := newRollouts(cfg)
-	return &Checks{Failures: &Failures{cfg: cfg, rollouts: rollouts, searches: make(chan *search, 1)}, Rollouts: rollouts}
+	return &Checks{Failures: newFailures(cfg, rollouts), Rollouts: rollouts}
 }
 
 // Findings returns the last results for all namespaces. It waits for the first ones until ctx ends.
@@ -35,7 +36,10 @@ func (c *Checks) Findings(ctx context.Context) (found problems.RequestFindings) 
 	if report := c.Failures.report.await(ctx); report == nil {
 		found.Lacks = append(found.Lacks, failureLack("", whyNotChecked))
 	} else {
-		found.Failures = slices.Collect(maps.Values(report.failing))
+		for _, one := range report.failing {
+			one.Value.Held = one.Held
+			found.Failures = append(found.Failures, one.Value)
+		}
 		found.MissingNodes = report.missingNodes
 		found.Lacks = slices.Clone(report.lacks)
 	}
@@ -72,16 +76,12 @@ func (c *Checks) Supply(add func(labels.Labels, float64)) {
 
 // Cause implements [alert.Causes].
 func (c *Checks) Cause(l labels.Labels) alert.Cause {
-	w := state.Ref{Kind: state.Kind(l.Get(problems.WorkloadKindLabel)), Namespace: l.Get(model.NamespaceLabel), Name: l.Get(problems.WorkloadLabel)}
+	w := workloadOfAlert(l)
 	switch l.Get(labels.AlertName) {
 	case problems.RequestsFailingAlert:
-		report := c.Failures.report.Load()
-		if report == nil {
-			return alert.Cause{Undecided: true}
-		}
-		isLacking := func(lack problems.RequestLack) bool { return lack.Namespace == "" || lack.Namespace == w.Namespace }
-		_, isDecided := report.decided[w.Namespace]
-		return alert.Cause{Text: report.failing[w].Detail, Since: report.failing[w].Since, Undecided: !isDecided && slices.ContainsFunc(report.lacks, isLacking)}
+		report := c.Failures.last()
+		found, isFailing := report.failing[w]
+		return alert.Cause{Text: found.Value.Detail, Since: found.Value.Since, Undecided: !isFailing && report.outcomeOf(w) == search.Unknown}
 	case problems.RolloutRegressedAlert:
 		report := c.Rollouts.report.Load()
 		if report == nil {
@@ -91,4 +91,8 @@ func (c *Checks) Cause(l labels.Labels) alert.Cause {
 		return alert.Cause{Text: report.regressed[w].Verdict, Undecided: isUnlisted || report.undecided[w]}
 	}
 	return alert.Cause{}
+}
+
+func workloadOfAlert(l labels.Labels) state.Ref {
+	return state.Ref{Kind: state.Kind(l.Get(problems.WorkloadKindLabel)), Namespace: l.Get(model.NamespaceLabel), Name: l.Get(problems.WorkloadLabel)}
 }

@@ -89,7 +89,7 @@ func (r *reader) durationsOf(ctx context.Context, c *cohort) map[string]*counts 
 		terms = append(terms, withSuffix(sum, suffix))
 	}
 	all := map[string]*counts{}
-	for _, series := range r.query(ctx, strings.Join(terms, " or "), c.sampled, 1) {
+	for _, series := range r.queryFeed(ctx, f, strings.Join(terms, " or "), c.sampled, 1) {
 		value := series.Floats[0].F
 		if isCount := value >= 0 && value < maxCount; !isCount {
 			continue

@@ -49,8 +49,7 @@ func NewCurrent(checks *Checks, inputs Inputs) *Current {
 	return &Current{checks: checks, inputs: inputs, cache: bounded.NewMap[currentKey, currentFigures](maxCurrent, currentMaxAge)}
 }
 
-// Suspect returns the figures of a workload if the last search has found errors in it, and otherwise nil. Like a problem, they may rest
-// on the series of a trusted proxy.
+// Suspect returns the figures of a workload if the last search has found errors in it, and otherwise nil.
 func (c *Current) Suspect(w state.Ref) *apiv1.Traffic { return c.checks.Failures.last().traffic[w] }
 
 // Add sets the traffic of some workloads, and returns what it lacks. rights identifies the rights of the caller. It reads the namespaces
@@ -136,9 +135,9 @@ func (c *Current) read(ctx context.Context, rights string, all []*apiv1.Workload
 
 // applyTo sets the traffic of a workload, unless it has newer figures from the search.
 func (f currentFigures) applyTo(w *apiv1.WorkloadHealth) {
-	w.TrafficOutage = f.outage.clause
-	w.TrafficUnread = f.outage.clause != ""
-	if f.outage.isTotal {
+	w.TrafficOutage = f.outage.warning()
+	w.TrafficUnread = w.TrafficOutage != ""
+	if f.outage.extent == allSilent {
 		w.Traffic = nil
 	}
 	isNewer := f.traffic != nil && (w.Traffic == nil || f.traffic.To >= w.Traffic.To)

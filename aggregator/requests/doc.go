@@ -10,8 +10,9 @@
 //	current.go    the cached figures of many workloads, for the table of their health
 //	compare.go    the comparison of two revisions (revisions.go), its judgement (judge.go), its words (verdict.go) and the
 //	              endpoint to blame (culprit.go)
-//	failures.go   the periodic check for failing requests: the search (search.go), and the judgement of its suspects
-//	              (examine.go, failing.go, errors.go)
+//	failures.go   the periodic check for failing requests: the search (search.go), what it has missed (search_gaps.go), and
+//	              the judgement of its suspects (examine.go, failing.go, errors.go)
+//	outage.go     the sources that have fallen silent, and what the figures then lack
 //	rollouts.go   the periodic check for bad rollouts
 //	checks.go     the results of both, for problems and alerts
 //

@@ -35,7 +35,7 @@ func (r *reader) failuresOf(ctx context.Context, f feed, w *apiv1.Workload, p Sp
 	// A pod that two jobs scrape counts once.
 	text := aggregation("sum", by, aggregation("max", ofPods, strings.Join(terms, " or ")))
 	b := breakdown{statuses: map[string]float64{}, endpoints: map[string]float64{}}
-	for _, series := range r.query(ctx, text, p, 1) {
+	for _, series := range r.queryFeed(ctx, f, text, p, 1) {
 		if n := series.Floats[0].F; n > 0 && n < maxCount {
 			b.total += n
 			b.statuses[f.failedStatus(series.Metric)] += n

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/report/health"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -24,7 +25,7 @@ const (
 type examiner struct {
 	inputs Inputs
 	// failing has the failures of the previous check.
-	failing      map[state.Ref]problems.Failure
+	failing      failures
 	isFirstCheck bool
 	// lastRollout is [Rollouts.lastOf].
 	lastRollout func(state.Ref) int64
@@ -34,11 +35,19 @@ type examiner struct {
 type examination struct {
 	// began is zero if the check had no time left for them.
 	began time.Time
-	// judged has the failure of each workload that could be judged, or nil. lacks has a clause for some of the others.
-	judged map[state.Ref]*problems.Failure
-	lacks  map[state.Ref]problems.RequestLack
+	// conclusions lacks the workloads for which no time was left. Their outcome is unknown too.
+	conclusions map[state.Ref]conclusion
 	// traffic has the figures of the workloads that report requests.
 	traffic map[state.Ref]*apiv1.Traffic
+}
+
+// A conclusion is the outcome for one workload, with its failure or with the reason why that is unknown.
+type conclusion struct {
+	outcome search.Outcome
+	failure problems.Failure
+	// why and namesWorkload are as in [problems.RequestLack].
+	why           string
+	namesWorkload bool
 }
 
 // examine judges some workloads of one namespace. They share their first queries, unless these fail.
@@ -48,58 +57,64 @@ func (x examiner) examine(ctx context.Context, refs []state.Ref) examination {
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
-	e := examination{began: time.Now(), judged: map[state.Ref]*problems.Failure{}, lacks: map[state.Ref]problems.RequestLack{}, traffic: map[state.Ref]*apiv1.Traffic{}}
+	e := examination{began: time.Now(), conclusions: map[state.Ref]conclusion{}, traffic: map[state.Ref]*apiv1.Traffic{}}
 	var all []*apiv1.Workload
 	for i, ref := range refs {
 		if i < maxSuspects {
 			all = append(all, &apiv1.Workload{Namespace: ref.Namespace, Kind: string(ref.Kind), Name: ref.Name})
 		} else {
-			e.lacks[ref] = problems.RequestLack{Why: fmt.Sprintf("more than %d workloads of a namespace have errors", maxSuspects)}
+			e.conclusions[ref] = conclusion{why: fmt.Sprintf("more than %d workloads of a namespace have errors or targets that are down", maxSuspects)}
 		}
 	}
 	p := Span{From: e.began.Unix() - currentLength, To: e.began.Unix()}
-	shared := &reader{Inputs: x.inputs}
-	readings, outages := shared.detectCurrent(ctx, all, p)
+	holds := slices.ContainsFunc(refs, func(ref state.Ref) bool { return x.failing[ref].Held })
+	shared := &reader{Inputs: x.inputs, holdsFailure: holds}
+	current := shared.detectCurrent(ctx, all, p)
 	for i, w := range all {
-		r := &reader{Inputs: x.inputs}
-		own := readings[w]
-		down := outages[w]
+		r := &reader{Inputs: x.inputs, holdsFailure: holds, lacks: slices.Clone(shared.lacks)}
+		own := current[w]
 		if shared.err != nil {
-			readings, outages := r.detectCurrent(ctx, all[i:i+1], p)
-			own = readings[w]
-			down = outages[w]
+			own = r.detectCurrent(ctx, all[i:i+1], p)[w]
 		}
-		if len(own) > 0 && r.err == nil {
-			e.traffic[refs[i]] = choose(slices.Clone(own)).traffic()
+		if traffic := own.traffic(); traffic != nil && r.err == nil {
+			e.traffic[refs[i]] = traffic
 		}
-		_, wasFailing := x.failing[refs[i]]
-		found, isKnown := r.failureOf(ctx, w, own, p.To, wasFailing)
-		// If nothing is missing, a workload without readings has stopped reporting requests.
-		hasStopped := len(own) == 0 && len(shared.lacks)+len(r.lacks) == 0 && x.inputs.Objects.Unknown() == ""
-		switch {
-		case found != nil:
-			e.judged[refs[i]] = x.describe(ctx, r, w, found)
-		case ctx.Err() != nil:
-			return e
-		case r.err != nil:
-			e.lacks[refs[i]] = problems.RequestLack{Why: "a query for the requests has failed"}
-		case down.isTotal && r.threshold(w) < 1:
-			e.lacks[refs[i]] = problems.RequestLack{Why: down.clause, NamesWorkload: true}
-		case isKnown || hasStopped:
-			e.judged[refs[i]] = nil
-		default:
-			e.lacks[refs[i]] = problems.RequestLack{Why: "some requests have failed, but the last minutes have too few samples"}
+		c := x.conclude(ctx, r, w, own, p)
+		if c.outcome != search.Found && ctx.Err() != nil {
+			break
 		}
+		e.conclusions[refs[i]] = c
 	}
 	return e
 }
 
+// conclude judges the requests of a workload at the end of a span.
+func (x examiner) conclude(ctx context.Context, r *reader, w *apiv1.Workload, own currentReadings, p Span) conclusion {
+	earlier, wasFailing := x.failing[refOf(w)]
+	found, isKnown := r.failureOf(ctx, w, own.readings, p.To, wasFailing)
+	// If nothing is missing, a workload without readings has stopped reporting requests.
+	hasStopped := len(own.readings) == 0 && len(r.lacks) == 0 && x.inputs.Objects.Unknown() == ""
+	switch {
+	case found != nil:
+		return conclusion{outcome: search.Found, failure: x.describe(ctx, r, w, found)}
+	case r.err != nil:
+		return conclusion{why: "a query for the requests has failed"}
+	case own.outage.mayHideErrors(wasFailing) && r.isChecked(w):
+		return conclusion{why: own.outage.clause, namesWorkload: true}
+	case earlier.Held && r.isChecked(w) && r.lacksReporter(ctx, w.Namespace, p):
+		return conclusion{why: "a proxy or a collector has not been scraped since this aggregator started"}
+	case isKnown || hasStopped:
+		return conclusion{outcome: search.NotFound}
+	}
+	return conclusion{why: "some requests have failed, but the last minutes have too few samples"}
+}
+
 // describe returns the problem of a failure.
-func (x examiner) describe(ctx context.Context, r *reader, w *apiv1.Workload, found *failure) *problems.Failure {
-	ref := state.Ref{Kind: state.Kind(w.Kind), Namespace: w.Namespace, Name: w.Name}
+func (x examiner) describe(ctx context.Context, r *reader, w *apiv1.Workload, found *failure) problems.Failure {
+	ref := refOf(w)
 	old, wasFailing := x.failing[ref]
-	p := &problems.Failure{
-		Namespace: w.Namespace, Workload: ownerOf(w), Since: old.Since,
+	p := problems.Failure{
+		Namespace: w.Namespace, Workload: ownerOf(w), Since: old.Value.Since,
 		PerSecond: found.failed / float64(found.seconds), Detail: r.describeFailure(ctx, w, found),
 	}
 	if !wasFailing {

@@ -51,6 +51,11 @@ func (r *reader) threshold(w *apiv1.Workload) float64 {
 	return cmp.Or(r.describeObjects(w).ErrorThreshold, defaultThreshold)
 }
 
+// isChecked reports whether a workload has pods, and its check is not turned off.
+func (r *reader) isChecked(w *apiv1.Workload) bool {
+	return r.threshold(w) < 1 && r.describeObjects(w).OldestPod != 0
+}
+
 // failureOf returns the failure that any reading of a workload shows at some time, or nil. A workload that wasFailing needs less
 // evidence, so that its problem does not come and go. isKnown is false if its recent requests have too few samples.
 func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []reading, end int64, wasFailing bool) (_ *failure, isKnown bool) {

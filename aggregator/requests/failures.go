@@ -6,13 +6,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -22,12 +21,10 @@ import (
 const (
 	// checkEvery is the interval of the checks, and checkTimeout limits one.
 	checkEvery, checkTimeout = time.Minute, 45 * time.Second
-	// roundGrace is how long the next round of the rules may be late, before the search runs on its own.
-	roundGrace = 20 * time.Second
 	// parallelChecks limits the namespaces or rollouts that are examined at a time.
 	parallelChecks = 4
-	// keepDecided is how long a namespace counts as decided after its examination. It outlasts the alert's keep_firing_for.
-	keepDecided = 15 * time.Minute
+	// keepEnded is how long the end of a failure is remembered. It outlasts the alert's keep_firing_for.
+	keepEnded = 15 * time.Minute
 )
 
 // A Config holds the collaborators of the periodic checks. They must have the rights to all namespaces.
@@ -35,10 +32,11 @@ type Config struct {
 	Inputs
 	Events    apiv1.EventSource
 	Revisions Revisions
-	// Batch is as in [promql.Evaluator].
-	Batch func(context.Context, []promql.Query) []promql.BatchResult
+	Search    search.Env
 	// Metrics returns the accepted metrics that the targets of each namespace serve.
 	Metrics func(accepts func(metric string) bool) map[string][]string
+	// Alerts returns the active alerts, including the restored ones. It may be nil.
+	Alerts func() []alert.Alert
 	// Ready returns an error while the aggregator cannot run queries yet.
 	Ready func() error
 	// Log receives panics.
@@ -62,86 +60,64 @@ func (cfg Config) instrumented() func(namespace string) bool {
 // Failures finds the workloads of which many requests fail. A search of the whole cluster joins the rules' round, and only the
 // workloads that it finds are then examined, with the same queries as in their views. It is safe for concurrent use.
 type Failures struct {
+	*search.Runner[searchReport]
 	cfg      Config
 	rollouts *Rollouts
-	searches chan *search
 	report   latest[failureReport]
-
-	mu sync.Mutex
-	// joined is the time of the last round that has run a search.
-	joined time.Time
-	// isInRound is set until that round ends.
-	isInRound atomic.Bool
 }
+
+func newFailures(cfg Config, rollouts *Rollouts) *Failures {
+	runner := search.NewRunner(cfg.Search, checkEvery, func(at time.Time, _ *searchReport) search.Plan[searchReport] {
+		lowest := min(defaultThreshold, cmp.Or(cfg.Objects.LowestThreshold(), defaultThreshold))
+		return planSearch(at, cfg.Metrics(isRequestMetric), lowest)
+	})
+	return &Failures{Runner: runner, cfg: cfg, rollouts: rollouts}
+}
+
+type failures = search.Findings[state.Ref, problems.Failure]
 
 // A failureReport is the result of one check. It is immutable.
 type failureReport struct {
-	failing map[state.Ref]problems.Failure
+	failing failures
+	// ended has the time at which each recent failure was seen to end.
+	ended map[state.Ref]time.Time
 	// traffic has the figures of the suspects.
 	traffic map[state.Ref]*apiv1.Traffic
-	// tried has the time at which each namespace with suspects was last examined, and decided the last time that this succeeded.
-	tried, decided map[string]time.Time
-	missingNodes   map[string]bool
-	lacks          []problems.RequestLack
+	// tried has the time at which each namespace with suspects was last examined.
+	tried        map[string]time.Time
+	missingNodes map[string]bool
+	lacks        []problems.RequestLack
 }
 
-// Due implements alert.Companion.
-func (s *Failures) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	isBackfill := time.Since(at) > currentLength*time.Second
-	if isBackfill || at.Sub(s.joined) < checkEvery {
-		return nil, nil
+// outcomeOf returns the outcome for a workload whose requests have failed recently.
+func (r *failureReport) outcomeOf(w state.Ref) search.Outcome {
+	if found, isFailing := r.failing[w]; isFailing && !found.Held {
+		return search.Found
 	}
-	s.joined = at
-	planned, queries := s.plan(at)
-	s.isInRound.Store(true)
-	return queries, func(results []promql.BatchResult) {
-		defer s.isInRound.Store(false)
-		planned.results = results
-		select {
-		case s.searches <- planned:
-		default: // The previous search is still waiting.
-		}
+	if _, hasEnded := r.ended[w]; hasEnded {
+		return search.NotFound
 	}
+	return search.Unknown
 }
 
-func (s *Failures) plan(at time.Time) (*search, []promql.Query) {
-	planned := newSearch(at, s.cfg.Metrics(isRequestMetric))
-	lowest := min(defaultThreshold, cmp.Or(s.cfg.Objects.LowestThreshold(), defaultThreshold))
-	return planned, planned.queries(lowest)
-}
-
-// Run checks the requests until ctx ends. It searches by itself at its start, and whenever no round does.
+// Run checks the requests until ctx ends.
 func (s *Failures) Run(ctx context.Context) {
 	if !awaitReady(ctx, s.cfg.Ready) {
 		return
 	}
-	overdue := time.NewTimer(0)
-	defer overdue.Stop()
-	for {
-		var found *search
-		select {
-		case <-ctx.Done():
-			return
-		case found = <-s.searches:
-			overdue.Reset(checkEvery + roundGrace)
-		case <-overdue.C:
-			overdue.Reset(checkEvery)
-			if s.isInRound.Load() { // A search of its own would make a slow round slower.
-				continue
-			}
-		}
-		limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	s.Follow(ctx, func(found *searchReport) {
+		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
 		err := obs.Guard(s.cfg.Log, func() error {
-			s.report.Store(s.check(limited, found))
+			s.report.Store(s.check(ctx, found))
 			return nil
 		})
-		cancel()
 		if err != nil {
-			s.report.Store(&failureReport{failing: s.last().failing, lacks: []problems.RequestLack{failureLack("", "the check has failed")}})
+			next := &failureReport{failing: failures{}, lacks: []problems.RequestLack{failureLack("", "the check has failed")}}
+			next.failing.Hold(s.last().failing, next.outcomeOf)
+			s.report.Store(next)
 		}
-	}
+	})
 }
 
 // last returns the last report, which is empty before the first check.
@@ -151,34 +127,21 @@ func failureLack(namespace, why string) problems.RequestLack {
 	return problems.RequestLack{Type: problems.FailingRequests, Namespace: namespace, Why: why}
 }
 
-// check examines the suspects of a search. If found is nil, it runs the search first.
-func (s *Failures) check(ctx context.Context, found *search) *failureReport {
-	if found == nil {
-		var queries []promql.Query
-		found, queries = s.plan(time.Now())
-		found.results = s.cfg.Batch(ctx, queries)
-	}
-	last := s.last()
-	next := &failureReport{
-		failing: map[state.Ref]problems.Failure{}, traffic: map[state.Ref]*apiv1.Traffic{},
-		tried: map[string]time.Time{}, decided: map[string]time.Time{}, missingNodes: found.missingNodes(),
-	}
-	maps.Copy(next.decided, last.decided)
-	maps.DeleteFunc(next.decided, func(_ string, at time.Time) bool { return time.Since(at) >= keepDecided })
+// check examines the suspects of a search, the workloads whose targets are down, and those that were failing.
+func (s *Failures) check(ctx context.Context, found *searchReport) *failureReport {
+	last := s.withAlerts(s.last())
 	r := &reader{Inputs: s.cfg.Inputs}
 	all, unattributed := r.suspectsOf(ctx, found)
-	next.lacks = unattributed
-	if cmp.Or(found.err(), r.err) != nil { // The error may name a tenant's metric.
-		next.lacks = append(next.lacks, failureLack("", "a query for the failed requests has failed"))
+	unsearched := s.cfg.unsearchedBy(found)
+	if r.err != nil {
+		unsearched.add("", whyQueryFailed)
 	}
-	if why := s.cfg.Objects.Unknown(); why != "" && len(found.conventions) > 0 {
-		next.lacks = append(next.lacks, failureLack("", why))
-	}
-	for _, namespace := range found.omitted {
-		next.lacks = append(next.lacks, failureLack(namespace, "the pods have too many different metrics of requests"))
+	next := &failureReport{
+		failing: failures{}, ended: last.ended, traffic: map[state.Ref]*apiv1.Traffic{}, tried: map[string]time.Time{},
+		missingNodes: unsearched.nodes, lacks: append(unattributed, unsearched.sortedLacks()...),
 	}
 
-	byNamespace := s.byNamespace(all, last)
+	byNamespace := s.byNamespace(all, unsearched.silent, last)
 	namespaces := slices.SortedFunc(maps.Keys(byNamespace), func(a, b string) int { return last.tried[a].Compare(last.tried[b]) })
 	results := make([]examination, len(namespaces))
 	var workers errgroup.Group
@@ -195,15 +158,47 @@ func (s *Failures) check(ctx context.Context, found *search) *failureReport {
 	for i, namespace := range namespaces {
 		next.add(byNamespace[namespace], results[i], last)
 	}
+	next.failing.Hold(last.failing, next.outcomeOf)
 	return next
 }
 
-// byNamespace returns the workloads to examine: first those that were failing, and then the worst suspects.
-func (s *Failures) byNamespace(all suspects, last *failureReport) map[string][]state.Ref {
-	maps.DeleteFunc(all, func(ref state.Ref, share float64) bool {
-		threshold := s.cfg.Objects.Workload(ref.Namespace, state.Owner{Kind: ref.Kind, Name: ref.Name}).ErrorThreshold
-		return threshold >= 1 || share < suspectShare*cmp.Or(threshold, defaultThreshold)
-	})
+// withAlerts returns a copy of a report that also has the failures which only their alerts show, as after a restart.
+// It forgets the old ends.
+func (s *Failures) withAlerts(report *failureReport) *failureReport {
+	last := &failureReport{failing: failures{}, ended: map[state.Ref]time.Time{}, tried: report.tried}
+	maps.Copy(last.failing, report.failing)
+	maps.Copy(last.ended, report.ended)
+	maps.DeleteFunc(last.ended, func(_ state.Ref, at time.Time) bool { return time.Since(at) >= keepEnded })
+	if s.cfg.Alerts == nil {
+		return last
+	}
+	for _, a := range s.cfg.Alerts() {
+		w := workloadOfAlert(a.Labels)
+		_, isFailing := last.failing[w]
+		switch {
+		case !a.Builtin || a.Name() != problems.RequestsFailingAlert:
+		case isFailing || last.outcomeOf(w) == search.NotFound:
+		case !a.KeepFiringSince.IsZero():
+			last.ended[w] = time.Now()
+		default:
+			const detail = "Many of its requests were failing when they were last counted."
+			failure := problems.Failure{Namespace: w.Namespace, Workload: state.Owner{Kind: w.Kind, Name: w.Name}, Since: a.Since().Unix(), Detail: detail}
+			last.failing[w] = search.Finding[problems.Failure]{Value: failure, At: time.Now(), Held: true}
+		}
+	}
+	return last
+}
+
+// byNamespace returns the workloads to examine: first those that were failing, then the worst suspects, and then the silent ones.
+func (s *Failures) byNamespace(all suspects, silent []state.Ref, last *failureReport) map[string][]state.Ref {
+	thresholdOf := func(ref state.Ref) float64 {
+		return cmp.Or(s.cfg.Objects.Workload(ref.Namespace, state.Owner{Kind: ref.Kind, Name: ref.Name}).ErrorThreshold, defaultThreshold)
+	}
+	maps.DeleteFunc(all, func(ref state.Ref, share float64) bool { return share < suspectShare*thresholdOf(ref) })
+	for _, ref := range silent {
+		all[ref] = max(all[ref], 0)
+	}
+	maps.DeleteFunc(all, func(ref state.Ref, _ float64) bool { return thresholdOf(ref) >= 1 })
 	const aboveAnyShare = 2
 	for ref := range last.failing {
 		all[ref] = aboveAnyShare
@@ -220,30 +215,25 @@ func (s *Failures) examiner(last *failureReport) examiner {
 	return examiner{inputs: s.cfg.Inputs, failing: last.failing, isFirstCheck: s.report.Load() == nil, lastRollout: s.rollouts.lastOf}
 }
 
-// add adds the result for the suspects of one namespace. The earlier failures of those that were not judged remain.
-func (next *failureReport) add(refs []state.Ref, e examination, last *failureReport) {
+// add adds the conclusions about the suspects of one namespace.
+func (r *failureReport) add(refs []state.Ref, e examination, last *failureReport) {
 	namespace := refs[0].Namespace
-	next.tried[namespace] = cmp.Or(e.began, last.tried[namespace])
-	maps.Copy(next.traffic, e.traffic)
-	isDecided := true
+	r.tried[namespace] = cmp.Or(e.began, last.tried[namespace])
+	maps.Copy(r.traffic, e.traffic)
 	for _, ref := range refs {
-		found, isJudged := e.judged[ref]
-		if old, wasFailing := last.failing[ref]; wasFailing && !isJudged {
-			old.Held = true
-			found = &old
+		switch c := e.conclusions[ref]; c.outcome {
+		case search.Found:
+			r.failing.Add(ref, c.failure)
+			delete(r.ended, ref)
+		case search.NotFound:
+			if _, wasFailing := last.failing[ref]; wasFailing {
+				r.ended[ref] = time.Now()
+			}
+		case search.Unknown:
+			lack := failureLack(namespace, cmp.Or(c.why, "the requests could not be read in time"))
+			lack.Workload = ref.Name
+			lack.NamesWorkload = c.namesWorkload
+			r.lacks = append(r.lacks, lack)
 		}
-		if found != nil {
-			next.failing[ref] = *found
-		}
-		if !isJudged {
-			isDecided = false
-			lack := cmp.Or(e.lacks[ref], problems.RequestLack{Why: "the requests could not be read in time"})
-			lack.Type = problems.FailingRequests
-			lack.Namespace, lack.Workload = namespace, ref.Name
-			next.lacks = append(next.lacks, lack)
-		}
-	}
-	if isDecided {
-		next.decided[namespace] = time.Now()
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +14,7 @@ import (
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
@@ -46,14 +46,28 @@ func (m *memory) catalog(accepts func(string) bool) map[string][]string {
 	return all
 }
 
+// checks returns the periodic checks, which do not run.
+func (m *memory) checks() *Checks {
+	return NewChecks(Config{Inputs: m.inputs(), Search: search.Env{Batch: m.batch}, Metrics: m.catalog, Log: slog.New(slog.DiscardHandler)})
+}
+
+// checkNow searches, and examines the suspects.
+func (s *Failures) checkNow(t *testing.T) *failureReport {
+	found, err := s.Get(t.Context(), time.Now().Add(time.Minute), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.check(t.Context(), found)
+}
+
 // watch checks the requests once a minute for 10 minutes, and calls each with the minutes since the onset.
 func (m *memory) watch(t *testing.T, each func(minute int, found problems.RequestFindings)) {
 	synctest.Test(t, func(t *testing.T) {
-		checks := NewChecks(Config{Inputs: m.inputs(), Batch: m.batch, Metrics: m.catalog, Log: slog.New(slog.DiscardHandler)})
+		checks := m.checks()
 		checks.Rollouts.report.Store(&rolloutReport{})
 		for minute := -2; minute < 8; minute++ {
 			time.Sleep(time.Until(time.Unix(epoch+onset+60*int64(minute)+10, 0)))
-			checks.Failures.report.Store(checks.Failures.check(t.Context(), nil))
+			checks.Failures.report.Store(checks.Failures.checkNow(t))
 			each(minute, checks.Findings(t.Context()))
 		}
 	})
@@ -198,33 +212,6 @@ func TestFailureOutlastsFailedQueries(t *testing.T) {
 	})
 }
 
-func TestSlowRoundCausesNoFurtherSearch(t *testing.T) {
-	t.Parallel()
-	m := &memory{t: t}
-	synctest.Test(t, func(t *testing.T) {
-		var searches atomic.Int64
-		count := func(context.Context, []promql.Query) []promql.BatchResult {
-			searches.Add(1)
-			return nil
-		}
-		isReady := func() error { return nil }
-		failures := NewChecks(Config{Inputs: m.inputs(), Batch: count, Metrics: m.catalog, Ready: isReady}).Failures
-		go failures.Run(t.Context())
-		time.Sleep(checkEvery / 2)
-		_, accept := failures.Due(time.Now())
-		time.Sleep(checkTimeout)
-		accept(nil)
-		time.Sleep(checkEvery)
-		if got := searches.Load(); got != 1 {
-			t.Errorf("got %d searches outside the round, want only the first", got)
-		}
-		time.Sleep(checkEvery)
-		if got := searches.Load(); got != 2 {
-			t.Errorf("got %d searches after the rounds have stopped, want 2", got)
-		}
-	})
-}
-
 func TestFailedQueryConcernsOneWorkload(t *testing.T) {
 	t.Parallel()
 	m := &memory{t: t, objects: objects{"web": {OldestPod: epoch}, "api": {OldestPod: epoch}}, failsOn: "increase(api_http_requests_total"}
@@ -245,7 +232,7 @@ func TestTenantCannotDisplaceMetrics(t *testing.T) {
 	for i := range 2 * maxPrefixed {
 		metrics["greedy"] = append(metrics["greedy"], fmt.Sprintf("a%d_http_requests_total", i))
 	}
-	s := newSearch(time.Now(), metrics)
+	s := newSearchReport(time.Now(), metrics)
 	if len(s.conventions) != maxPrefixedPerNamespace+1 || !slices.Equal(s.omitted, []string{"greedy"}) {
 		t.Errorf("got %d queries, and omitted %q", len(s.conventions), s.omitted)
 	}

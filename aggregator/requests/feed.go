@@ -42,6 +42,10 @@ func ownerOf(w *apiv1.Workload) state.Owner {
 	return state.Owner{Kind: state.Kind(w.Kind), Name: w.Name}
 }
 
+func refOf(w *apiv1.Workload) state.Ref {
+	return state.Ref{Kind: state.Kind(w.Kind), Namespace: w.Namespace, Name: w.Name}
+}
+
 // isOfPods reports whether the series are scraped from the workloads' pods.
 func (f feed) isOfPods() bool { return f.ownerLabel == model.PodLabel }
 

@@ -4,15 +4,15 @@ import (
 	"context"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
 
 // A finding is the result of examining a rollout.
 type finding struct {
-	// verdict is empty unless the rollout is a problem.
+	outcome search.Outcome
+	// verdict is empty unless the rollout is a problem, or was one when its outcome was last known.
 	verdict string
-	// isKnown is false if the examination failed, or lacked the data for a judgement.
-	isKnown bool
 	expires time.Time
 }
 
@@ -23,7 +23,9 @@ func (s *Rollouts) find(ctx context.Context, of rollout) finding {
 		return last
 	}
 	if ctx.Err() != nil {
-		last.isKnown = last.isKnown && time.Since(last.expires) < longUse
+		if time.Since(last.expires) >= longUse {
+			last.outcome = search.Unknown
+		}
 		return last
 	}
 	found := s.examine(ctx, of, last)
@@ -37,13 +39,16 @@ func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) findin
 	w := &apiv1.Workload{Namespace: of.workload.Namespace, Kind: string(of.workload.Kind), Name: of.workload.Name}
 	r := &reader{Inputs: s.cfg.Inputs}
 	readings := r.detect(ctx, []*apiv1.Workload{w}, p.last(currentLength))[w]
-	hasPresent := r.err == nil && len(r.lacks) == 0
-	if len(readings) == 0 { // A bad revision may have stopped serving its metrics.
-		found := finding{verdict: last.verdict, isKnown: hasPresent, expires: now.Add(shortUse)}
-		if hasPresent {
-			found.expires = now.Add(longUse)
-		}
-		return found
+	silent := r.silentSources(ctx, []*apiv1.Workload{w}, p)[w]
+	hasPresent := r.err == nil && len(r.lacks) == 0 && !withoutSilent(w, readings, silent).outage.mayHideErrors(last.verdict != "")
+	switch {
+	case len(readings) > 0:
+	case !hasPresent:
+		return finding{verdict: last.verdict, expires: now.Add(shortUse)}
+	case last.verdict != "": // A bad revision may have stopped serving its metrics.
+		return finding{outcome: search.Found, verdict: last.verdict, expires: now.Add(longUse)}
+	default:
+		return finding{outcome: search.NotFound, expires: now.Add(longUse)}
 	}
 	var hasRevisions bool
 	w.Revisions, hasRevisions = r.revisionsIn(ctx, s.cfg.Revisions, w, p)
@@ -53,15 +58,15 @@ func (s *Rollouts) examine(ctx context.Context, of rollout, last finding) findin
 	case r.err != nil:
 		return finding{verdict: last.verdict, expires: now}
 	case j.outcome == worse:
-		return finding{verdict: j.text, isKnown: true, expires: now.Add(shortUse)}
+		return finding{outcome: search.Found, verdict: j.text, expires: now.Add(shortUse)}
 	case !hasPresent, j.outcome < notWorse && !isComplete:
 		return finding{verdict: last.verdict, expires: now.Add(shortUse)}
 	case of.age() < sampleLength*time.Second:
-		return finding{isKnown: true, expires: now.Add(shortUse)}
+		return finding{outcome: search.NotFound, expires: now.Add(shortUse)}
 	case j.outcome == notWorse && isComplete: // A later rise is not due to the rollout.
-		return finding{isKnown: true, expires: now.Add(recentRollout)}
+		return finding{outcome: search.NotFound, expires: now.Add(recentRollout)}
 	}
-	return finding{isKnown: true, expires: now.Add(longUse)}
+	return finding{outcome: search.NotFound, expires: now.Add(longUse)}
 }
 
 func (s *Rollouts) recall(of rollout) finding {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -14,7 +15,7 @@ func TestFullCacheOfFindingsKeepsProblems(t *testing.T) {
 	first, last := numbered(-1), numbered(-2)
 	s.remember(first, finding{verdict: "errors"})
 	for i := range maxFindings {
-		s.remember(numbered(i), finding{isKnown: true, expires: time.Now().Add(recentRollout)})
+		s.remember(numbered(i), finding{outcome: search.NotFound, expires: time.Now().Add(recentRollout)})
 	}
 	s.remember(last, finding{verdict: "latency"})
 	if a, b := s.recall(first).verdict, s.recall(last).verdict; a != "errors" || b != "latency" {

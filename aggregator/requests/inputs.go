@@ -15,6 +15,8 @@ type Objects interface {
 	RoutedSince(namespace string, owner state.Owner) int64
 	OwnerOfPod(namespace, pod string) (state.Owner, bool)
 	IsActive(namespace, pod string) bool
+	IsReady(namespace, pod string) bool
+	CountTargets(namespace, pod, job string) int
 	OwnersOfBackend(naming serving.Naming, namespace, name string) []state.Ref
 	LowestThreshold() float64
 	Unknown() string

@@ -11,11 +11,11 @@ import (
 )
 
 // pushReach is how long a running pod counts as a sender after its last push, in seconds. Unlike [outageReach], it needs
-// samples. A collector that is down has raised its own alert by then.
+// the samples of all senders, even if none is silent. The longer reach therefore applies only to hold a failure.
 const pushReach = 3600
 
 // pushers are the sorted running pods that have pushed metrics of requests to a collector. A pod has no series up of its
-// own, and a team cannot see the collector's, so only the end of its series shows an outage.
+// own, so only the end of its series shows an outage.
 type pushers struct{ current, silent []string }
 
 // pushersAt returns the pushers at the end of a span. It covers the namespace if w is nil.
@@ -28,10 +28,14 @@ func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workl
 		return ms
 	}
 	byPod := func(text string) string { return aggregation("group", []string{senderPodLabel}, text) }
+	reach := int64(pushReach)
+	if r.holdsFailure {
+		reach = outageReach
+	}
 	var earlier, present []string
 	for _, c := range conventions {
 		if metric := c.requests(); c.mayBeRelayed && r.mayReport(namespace, metric) {
-			earlier = append(earlier, byPod(over("present_over_time", scope(metric), metric, pushReach)))
+			earlier = append(earlier, byPod(over("present_over_time", scope(metric), metric, reach)))
 			present = append(present, byPod(scope(metric).Selector(metric)))
 		}
 	}
@@ -59,7 +63,7 @@ func (r *reader) runningSenders(ctx context.Context, namespace string, expressio
 		return nil
 	}
 	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, strings.Join(expressions, " or "), p, 1) {
+		for _, series := range r.queryReported(ctx, strings.Join(expressions, " or "), p, 1) {
 			if pod := series.Metric.Get(senderPodLabel); r.Objects.IsActive(namespace, pod) {
 				pods = append(pods, pod)
 			}
@@ -69,22 +73,20 @@ func (r *reader) runningSenders(ctx context.Context, namespace string, expressio
 	return pods
 }
 
-// outageOf judges the pushers of one workload.
-func (all pushers) outageOf(w *apiv1.Workload) outage {
+// silentPushers judges the pushers of one workload. It returns at most one source.
+func (r *reader) silentPushers(w *apiv1.Workload, all pushers) []silentSource {
 	if len(all.silent) == 0 {
-		return outage{}
+		return nil
 	}
 	isOwn := model.Matching(senderPodLabel, podPattern(w)).Matches
-	i := slices.IndexFunc(all.silent, isOwn)
-	if i < 0 {
-		return outage{}
+	silent := slices.DeleteFunc(slices.Clone(all.silent), func(pod string) bool { return !isOwn(pod) })
+	if len(silent) == 0 {
+		return nil
 	}
-	found := outage{isTotal: !slices.ContainsFunc(all.current, isOwn)}
-	extent := "counted only in part"
-	if found.isTotal {
-		extent = "unknown"
-	}
-	const text = "the requests of %s/%s are %s, because the pod %s has stopped pushing its metrics, or its collector is down"
-	found.clause = fmt.Sprintf(text, w.Namespace, w.Name, extent, all.silent[i])
-	return found
+	return []silentSource{{
+		why:      fmt.Sprintf("the pod %s has stopped pushing its metrics, or its collector is down", silent[0]),
+		isTotal:  !slices.ContainsFunc(all.current, isOwn),
+		hasLoad:  slices.ContainsFunc(silent, func(pod string) bool { return r.Objects.IsReady(w.Namespace, pod) }),
+		supplies: feed.isPushed,
+	}}
 }

@@ -20,7 +20,7 @@ func (r *reader) presenceIn(ctx context.Context, f feed, w *apiv1.Workload, p Sp
 	text := aggregation("group", []string{f.ownerLabel}, f.selector(w, f.endpoints).Selector(f.requests()))
 	found := presence{}
 	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, text, p, int(parts)) {
+		for _, series := range r.queryFeed(ctx, f, text, p, int(parts)) {
 			seen := Span{From: series.Floats[0].T / 1000, To: series.Floats[len(series.Floats)-1].T / 1000}
 			if seen.From == firstStep {
 				seen.From = p.From

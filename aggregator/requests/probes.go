@@ -147,7 +147,7 @@ func (r *reader) endpointRates(ctx context.Context, f feed, w *apiv1.Workload, p
 		return found
 	}
 	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, strings.Join(terms, " or "), p, 1) {
+		for _, series := range r.queryFeed(ctx, f, strings.Join(terms, " or "), p, 1) {
 			pod := series.Metric.Get(f.ownerLabel)
 			if found[pod] == nil {
 				found[pod] = map[labels.Label]float64{}

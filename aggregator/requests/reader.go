@@ -3,12 +3,14 @@ package requests
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -17,6 +19,8 @@ type reader struct {
 	Inputs
 	lacks lackList
 	err   error
+	// holdsFailure is set if a workload has a failure whose outcome has been unknown.
+	holdsFailure bool
 	// described caches the objects of each workload.
 	described map[*apiv1.Workload]serving.Workload
 	// These are set only in a request for one workload. mixedPath is a path that serves both clients and many probes.
@@ -46,6 +50,42 @@ func (r *reader) query(ctx context.Context, text string, p Span, parts int) engi
 	r.lacks.add(lacks...)
 	return matrix
 }
+
+// queryFeed is like query for the series of a feed.
+func (r *reader) queryFeed(ctx context.Context, f feed, text string, p Span, parts int) engine.Matrix {
+	if f.isOfPods() {
+		return r.query(ctx, text, p, parts)
+	}
+	return r.queryReported(ctx, text, p, parts)
+}
+
+// queryReported is like query for what proxies and collectors report on the workloads.
+func (r *reader) queryReported(ctx context.Context, text string, p Span, parts int) (matrix engine.Matrix) {
+	r.withAllRights(ctx, func(ctx context.Context) { matrix = r.query(ctx, text, p, parts) })
+	return matrix
+}
+
+// withAllRights runs queries of proxies and collectors with the rights of the periodic checks, so that every caller gets the
+// figures on which problems rest. Only what is attributed to the caller's workloads may be kept of their results. Their
+// warnings and errors could name anything, so they are replaced.
+func (r *reader) withAllRights(ctx context.Context, run func(context.Context)) {
+	if query.CallerOf(ctx) == nil || r.err != nil {
+		run(ctx)
+		return
+	}
+	own := r.lacks
+	r.lacks = nil
+	run(query.Unrestricted(ctx))
+	if len(r.lacks) > 0 {
+		own.add("some samples of a proxy or a collector are missing")
+	}
+	r.lacks = own
+	if r.err != nil {
+		r.err = cmp.Or(ctx.Err(), errReported)
+	}
+}
+
+var errReported = errors.New("a query for the requests at a proxy or a collector has failed")
 
 // withoutLacks runs queries that yield no figures, and drops their warnings.
 func (r *reader) withoutLacks(run func()) {

@@ -123,7 +123,7 @@ func (r *reader) sendersIn(ctx context.Context, namespace string, p Span) (pods 
 	pods = map[labels.Label][]string{}
 	isForeign = map[labels.Label]bool{}
 	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, own+" or "+foreign, p, 1) {
+		for _, series := range r.queryReported(ctx, own+" or "+foreign, p, 1) {
 			job := senderJob(series.Metric)
 			if pod := series.Metric.Get(senderPodLabel); pod != "" {
 				pods[job] = append(pods[job], pod)

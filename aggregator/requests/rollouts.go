@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/bounded"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -108,10 +109,11 @@ func (s *Rollouts) check(ctx context.Context) *rolloutReport {
 	for i, one := range due {
 		w := one.workload
 		owner := state.Owner{Kind: w.Kind, Name: w.Name}
+		isUnknown := found[i].outcome == search.Unknown
 		switch {
 		case found[i].verdict != "":
-			next.regressed[w] = problems.Regression{Namespace: w.Namespace, Workload: owner, At: one.at, Verdict: found[i].verdict}
-		case !found[i].isKnown:
+			next.regressed[w] = problems.Regression{Namespace: w.Namespace, Workload: owner, At: one.at, Verdict: found[i].verdict, Held: isUnknown}
+		case isUnknown:
 			next.undecided[w] = true
 		}
 	}

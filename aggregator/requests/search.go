@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	engine "github.com/prometheus/prometheus/promql"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -25,22 +24,42 @@ const (
 	suspectShare = 0.2
 	// maxPrefixed limits the metrics with a prefix in one search, and maxPrefixedPerNamespace limits one namespace.
 	maxPrefixed, maxPrefixedPerNamespace = 256, 32
+	// gapWindow is how long missing data counts after it has returned. Counters make up for missed scrapes.
+	gapWindow = 15 * time.Second
 )
 
-// A search finds the pods and backends of which some requests fail, in the whole cluster. It has one query for each convention
-// in use, so it reads only the nodes of the targets that serve one.
-type search struct {
+// A searchReport has the pods and backends of which some requests fail, in the whole cluster. Its search has one query for each
+// convention in use, so it reads only the nodes of the targets that serve one.
+type searchReport struct {
 	at          time.Time
 	conventions []convention
 	// omitted has the namespaces with metrics beyond the limits.
 	omitted []string
 	// results has an element for each convention.
-	results []promql.BatchResult
+	results []search.Result
+	// down is the result of [downQuery].
+	down search.Result
 }
 
-// newSearch plans a search for the metrics that each namespace serves.
-func newSearch(at time.Time, metrics map[string][]string) *search {
-	s := &search{at: at}
+// planSearch plans a search for the metrics that each namespace serves. lowest is the lowest threshold of any workload.
+func planSearch(at time.Time, metrics map[string][]string, lowest float64) search.Plan[searchReport] {
+	s := newSearchReport(at, metrics)
+	if len(s.conventions) == 0 {
+		return search.Plan[searchReport]{Conclude: func([]search.Result) *searchReport { return s }}
+	}
+	return search.Plan[searchReport]{
+		Queries: append([]search.Query{downQuery(slices.Sorted(maps.Keys(metrics)))}, s.queries(lowest)...),
+		Conclude: func(results []search.Result) *searchReport {
+			s.down = results[0]
+			s.results = results[1:]
+			return s
+		},
+	}
+}
+
+// newSearchReport returns a report without results.
+func newSearchReport(at time.Time, metrics map[string][]string) *searchReport {
+	s := &searchReport{at: at}
 	var turns [maxPrefixedPerNamespace + 1][]string
 	namespaces := map[string][]string{}
 	for _, namespace := range slices.Sorted(maps.Keys(metrics)) {
@@ -84,8 +103,8 @@ func hasPrefix(metric string) bool {
 	return !slices.ContainsFunc(conventions, func(c convention) bool { return c.requests() == metric })
 }
 
-// queries returns the query of each convention. lowest is the lowest threshold of any workload.
-func (s *search) queries(lowest float64) (all []promql.Query) {
+// queries returns the query of each convention.
+func (s *searchReport) queries(lowest float64) (all []search.Query) {
 	for _, c := range s.conventions {
 		selector := c.where.With(c.withoutProbes(c.endpoints)...)
 		sum := func(ms model.Matchers) string {
@@ -97,7 +116,7 @@ func (s *search) queries(lowest float64) (all []promql.Query) {
 		}
 		// Without a filter, the divisor would be narrowed to the dividend's pods, and take a further round.
 		text := fmt.Sprintf("(%s) / (%s > 0) >= %v", strings.Join(failed, " or "), sum(selector), suspectShare*lowest)
-		all = append(all, promql.Query{Text: text, Time: s.at, NoMachines: true})
+		all = append(all, search.Query{Text: text, Window: gapWindow})
 	}
 	return all
 }
@@ -117,44 +136,16 @@ func (c convention) searchLabels() []string {
 	return by
 }
 
-// missingNodes returns the nodes that have not responded to some query.
-func (s *search) missingNodes() map[string]bool {
-	nodes := map[string]bool{}
-	for _, result := range s.results {
-		if result.Err != nil {
-			continue
-		}
-		for _, m := range result.Result.Coverage.Missing {
-			nodes[m.Node] = true
-		}
-	}
-	return nodes
-}
-
-// err returns the first failure of a query.
-func (s *search) err() error {
-	for _, result := range s.results {
-		if result.Err != nil {
-			return result.Err
-		}
-	}
-	return nil
-}
-
 // suspects has workloads, each with the highest share of failed requests among its pods and backends.
 type suspects map[state.Ref]float64
 
 // suspectsOf attributes the results of a search to workloads. lacks has the proxies with errors that belong to none.
-func (r *reader) suspectsOf(ctx context.Context, s *search) (found suspects, lacks []problems.RequestLack) {
+func (r *reader) suspectsOf(ctx context.Context, s *searchReport) (found suspects, lacks []problems.RequestLack) {
 	found = suspects{}
 	unattributed := map[[2]string]string{} // one backend for each namespace and proxy
 	jobs := map[labels.Label]float64{}
 	for i, c := range s.conventions {
-		if s.results[i].Err != nil {
-			continue
-		}
-		vector, _ := s.results[i].Result.Value.(engine.Vector)
-		for _, sample := range vector {
+		for _, sample := range s.results[i].Series {
 			refs := r.workloadsOf(c, sample.Metric)
 			for _, ref := range refs {
 				found[ref] = max(found[ref], sample.F)

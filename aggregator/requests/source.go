@@ -49,8 +49,8 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	}
 	var clauses []string
 	for _, one := range outages {
-		if one.clause != "" {
-			clauses = append(clauses, one.clause)
+		if one.warning() != "" {
+			clauses = append(clauses, one.warning())
 		}
 	}
 	result.TrafficWarnings = warningsOf(clauses, r.lacks)
@@ -67,13 +67,11 @@ func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p Sp
 	for i := range workloads {
 		all = append(all, &workloads[i])
 	}
-	readings, outages := r.detectCurrent(ctx, all, p)
+	current := r.detectCurrent(ctx, all, p)
 	ordered := make([]outage, len(all))
 	for i, w := range all {
-		if len(readings[w]) > 0 {
-			w.Traffic = choose(readings[w]).traffic()
-		}
-		ordered[i] = outages[w]
+		w.Traffic = current[w].traffic()
+		ordered[i] = current[w].outage
 	}
 	return ordered
 }
@@ -81,12 +79,11 @@ func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p Sp
 // describe sets the traffic of a workload and of its revisions, its charts and its verdict. It returns the workload's outage.
 func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p Span) outage {
 	current := p.last(currentLength)
-	detected, outages := r.detectCurrent(ctx, []*apiv1.Workload{w}, current)
-	readings := detected[w]
-	down := outages[w]
-	if len(readings) > 0 {
-		w.Traffic = choose(readings).traffic()
-	} else if current != p || down.isTotal {
+	detected := r.detectCurrent(ctx, []*apiv1.Workload{w}, current)[w]
+	readings := detected.readings
+	down := detected.outage
+	w.Traffic = detected.traffic()
+	if len(readings) == 0 && (current != p || down.extent == allSilent) {
 		r.withoutLacks(func() { readings = r.detect(ctx, []*apiv1.Workload{w}, p)[w] })
 	}
 	if r.err != nil {
@@ -104,7 +101,7 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p S
 	s.addVerdict(ctx, r, chosen, w, p)
 	r.withoutLacks(func() { // Each chart has its own warnings.
 		chosen.errors = r.mostFailingIn(ctx, chosen.errors, readings, w, p)
-		r.addCharts(ctx, chosen, w, p)
+		r.addVisibleCharts(ctx, chosen, readings, w, p)
 		r.noteUnattributed(ctx, w, readings, current)
 	})
 	if r.err != nil { // The metrics are not to blame, and the queries may count requests twice.

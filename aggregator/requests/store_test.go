@@ -63,8 +63,15 @@ func (o objects) OwnerOfPod(namespace, pod string) (state.Owner, bool) {
 // IsActive is false for the pods whose names end with zzzzz, which stand for those that are being deleted.
 func (o objects) IsActive(namespace, pod string) bool {
 	_, exists := o.OwnerOfPod(namespace, pod)
-	return exists && !strings.HasSuffix(pod, "zzzzz")
+	return (exists || namespace == "ingress") && !strings.HasSuffix(pod, "zzzzz")
 }
+
+// IsReady is also false for the pods whose names end with uuuuu.
+func (o objects) IsReady(namespace, pod string) bool {
+	return o.IsActive(namespace, pod) && !strings.HasSuffix(pod, "uuuuu")
+}
+
+func (objects) CountTargets(_, _, _ string) int { return 1 }
 
 func (o objects) OwnersOfBackend(naming serving.Naming, _, value string) (all []state.Ref) {
 	for name, w := range o {
@@ -150,6 +157,27 @@ func (m *memory) MayHave(namespace, metric string) bool {
 		ms = ms.With(model.AnyOf(model.NamespaceLabel, namespace, "ingress"))
 	}
 	return len(m.matching(ms)) > 0
+}
+
+func (m *memory) Silent(ctx context.Context, ms model.Matchers, at int64) (down, unscraped []coverage.Target, _ error) {
+	matrix, _, err := m.Range(ctx, ms.Selector("up")+" == 0", Span{From: at - 1, To: at}, 1)
+	for _, s := range matrix {
+		down = append(down, targetOf(s.Metric))
+	}
+	return down, nil, err
+}
+
+func (m *memory) JobsWith(metric string) map[string][]string {
+	jobs := map[string][]string{}
+	for _, s := range m.matching(model.Matchers{model.Equal(model.NameLabel, metric)}) {
+		t := targetOf(s.Metric)
+		jobs[t.Namespace] = append(jobs[t.Namespace], t.Job)
+	}
+	return jobs
+}
+
+func (m *memory) HasServed(t coverage.Target, name *labels.Matcher) bool {
+	return len(m.matching(model.Matchers{name, model.Equal(model.NamespaceLabel, t.Namespace), model.Equal("job", t.Job)})) > 0
 }
 
 type seriesSet struct {

@@ -39,7 +39,7 @@ func (r *reader) methodsByDuration(ctx context.Context, f feed, w *apiv1.Workloa
 		return aggregation("sum", f.endpoints[:1], over("increase", s, f.duration+suffix, sampleLength))
 	}
 	r.withoutLacks(func() {
-		for _, series := range r.query(ctx, sum("_sum")+" / "+sum("_count"), Span{From: end - sampleLength, To: end}, 1) {
+		for _, series := range r.queryFeed(ctx, f, sum("_sum")+" / "+sum("_count"), Span{From: end - sampleLength, To: end}, 1) {
 			method := series.Metric.Get(f.endpoints[0])
 			switch mean := f.seconds(series.Floats[0].F); {
 			case mean >= streamSeconds:

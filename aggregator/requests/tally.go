@@ -135,7 +135,7 @@ func (r *reader) tallies(ctx context.Context, f feed, w *apiv1.Workload, p Span,
 		all[i] = tally{}
 	}
 	classify := f.classifier()
-	for _, series := range f.withBirths(r.query(ctx, f.increases(w, step), p, parts)) {
+	for _, series := range f.withBirths(r.queryFeed(ctx, f, f.increases(w, step), p, parts)) {
 		hasStatus, hasFailed := classify(series.Metric)
 		for _, point := range series.Floats {
 			if isCount := point.F >= 0 && point.F < maxCount; !isCount {

@@ -28,7 +28,7 @@ func warningsOf(outages, lacks []string) []string {
 	var warnings []string
 	warnings = append(warnings, outages[:min(len(outages), maxNamedOutages)]...)
 	if more := len(outages) - maxNamedOutages; more > 0 {
-		warnings = append(warnings, "targets are also down in "+obs.Count(more, "other workload"))
+		warnings = append(warnings, "the same applies to "+obs.Count(more, "other workload"))
 	}
 	return append(warnings, foldLacks(lacks)...)
 }

@@ -104,18 +104,43 @@ func (x *Index) OwnerOfPod(namespace, pod string) (state.Owner, bool) {
 }
 
 // IsActive reports whether a pod exists, has not finished and is not being deleted.
-func (x *Index) IsActive(namespace, pod string) bool {
+func (x *Index) IsActive(namespace, pod string) bool { return x.activePod(namespace, pod) != nil }
+
+// IsReady reports whether a pod is active and ready.
+func (x *Index) IsReady(namespace, pod string) bool {
+	o := x.activePod(namespace, pod)
+	return o != nil && state.ConditionOf(o.Pod.Conditions, "Ready").Status == "True"
+}
+
+// activePod returns nil unless the pod is active.
+func (x *Index) activePod(namespace, pod string) *state.Object {
 	if x == nil {
-		return false
+		return nil
 	}
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	ns := x.namespaces[namespace]
 	if ns == nil || ns.pods[pod] == nil {
-		return false
+		return nil
 	}
 	o := ns.pods[pod].object
-	return o.Deleting == 0 && !hasFinished(o)
+	if o.Deleting != 0 || hasFinished(o) {
+		return nil
+	}
+	return o
+}
+
+// CountTargets returns the number of a job's targets in a pod.
+func (x *Index) CountTargets(namespace, pod, job string) (count int) {
+	if x == nil || x.targetsOf == nil {
+		return 0
+	}
+	for _, t := range x.targetsOf(namespace, pod) {
+		if t.Labels.Get(targets.JobLabel) == job {
+			count++
+		}
+	}
+	return count
 }
 
 // update calls f with the lock held. The namespace exists only while it has objects.

@@ -85,7 +85,7 @@ var layers = [][]string{
 	{"changelog", "copies", "direct", "scrape", "serving"},
 	{"fleet"},
 	{"kube", "promql"},
-	{"alert", "pki", "sink"},
+	{"alert", "pki", "search", "sink"},
 	{"requests", "running"},
 	{"report"},
 	{"api", "check"},

@@ -289,13 +289,13 @@ func TestSearchesRecoverFromLostNodes(t *testing.T) {
 		const path = "/api/v1/problem"
 		c.nodes["node-3"].failing(errors.New("the kubelet is down"))
 		c.advance(220)
-		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
+		c.wantResponse(http.StatusOK, "the volumes on 1 of ", path)
 
 		// The kubelet returns between the time of a search and its round.
 		c.advance(243)
 		c.nodes["node-3"].failing(nil)
 		c.advance(285)
-		c.wantResponse(http.StatusOK, "the volumes of 1 node could not be read", path)
+		c.wantResponse(http.StatusOK, "the volumes on 1 of ", path)
 		c.advance(345)
 		c.wantAbsent(path, `"volume_full"`)
 

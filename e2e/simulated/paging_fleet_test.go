@@ -22,8 +22,10 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/serving"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/kubemodel"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/paging"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 )
 
@@ -132,11 +134,17 @@ func (s *stage) serveReceivers() {
 	s.flags = append(s.flags, "--notify-file="+path)
 }
 
-// serveTargets adds the story's monitors, and starts the server of their targets.
+// serveTargets adds the story's monitors and Services, and starts the server of their targets.
 func (s *stage) serveTargets() {
 	for w := range s.story.Monitored {
 		const spec = `{"selector": {"matchLabels": {"app": %q}}, "sampleLimit": %d, "podMetricsEndpoints": [{"port": "metrics", "interval": "30s"}]}`
 		s.monitor(w.Namespace, w.Name, fmt.Sprintf(spec, w.Name, paging.SampleLimit))
+	}
+	for _, w := range s.story.Services {
+		s.scraping.services = append(s.scraping.services, serving.Service{
+			Namespace: w.Namespace, Name: w.Name, Selector: state.Labels{{"app", w.Name}},
+			Ports: []serving.ServicePort{{Port: serving.Port{Number: 80}, Target: serving.Port{Number: 8080}}},
+		})
 	}
 	server := &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ip, _, _ := net.SplitHostPort(r.Host)

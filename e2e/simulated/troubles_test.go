@@ -119,6 +119,7 @@ func volumeSample(kind string) (s model.Sample) {
 	values := map[string]struct{ available, used, inodes, free uint64 }{
 		"dwindling":        {dwindling(), 1e6 - dwindling(), 1e6, dwindling()},
 		"93 % full":        {70_000, 930_000, 1e6, 900_000},
+		"half full":        {500_000, 500_000, 1e6, 900_000},
 		"raw block":        {0, 0, 0, 0},
 		"no inode limit":   {900_000, 100_000, 5000, 0},
 		"inodes exhausted": {900_000, 100_000, 1e6, max(dwindling(), 37_000) - 37_000}, // from second 300 on

@@ -81,7 +81,7 @@ type WorkloadHealth struct {
 	// Traffic is nil without known metrics of requests. TrafficUnread is set if the workload may have some that were not read.
 	Traffic       *Traffic `json:"traffic,omitempty"`
 	TrafficUnread bool     `json:"trafficUnread,omitempty"`
-	// TrafficOutage is a clause that names the targets that have served its requests' metrics, and are down.
+	// TrafficOutage is a clause that names a source that has counted its requests, and is silent.
 	TrafficOutage string `json:"trafficOutage,omitempty"`
 }
 

@@ -41,8 +41,7 @@ type Source struct {
 	// Policy decides whether a request is refused. Evaluator must apply the same policy.
 	Policy    query.Policy
 	Evaluator trend.Evaluator
-	// Search may be nil.
-	Search *LeakSearch
+	Search    *LeakSearch
 }
 
 // Growth implements [apiv1.GrowthSource].

@@ -3,72 +3,87 @@ package growth
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"maps"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 )
 
-// searchEvery is the interval of a [LeakSearch]. A leak takes an hour to show.
-const searchEvery = 5 * time.Minute
+const (
+	// searchEvery is the interval of a [LeakSearch].
+	searchEvery = 5 * time.Minute
+	// risingWindow is how long a leak takes to show.
+	risingWindow = time.Hour
+)
 
 // A LeakSearch finds the containers whose memory has risen, together with the rules. That reads an hour of all containers, which
-// in a large cluster takes longer than a request may. The zero value has no result yet. It is safe for concurrent use.
+// in a large cluster takes longer than a request may. It also remembers the leaks. It is safe for concurrent use.
 type LeakSearch struct {
-	last atomic.Pointer[rising]
+	*search.Runner[rising]
+	resolution time.Duration
+
+	mu    sync.Mutex
+	leaks leaks
 }
 
-// rising has the containers whose anonymous memory has risen in the hour before some time.
+type leaks = search.Findings[container, growth.Container]
+
+// rising has the containers whose anonymous memory has risen in the last [risingWindow].
 type rising struct {
-	at time.Time
 	// rates are in bytes per second.
 	rates map[labels.Labels]float64
-	// lacking is as in [problems.LackingNodes].
-	lacking []string
+	gaps  search.Gaps
+}
+
+// NewLeakSearch returns a search without a result.
+func NewLeakSearch(env search.Env) *LeakSearch {
+	plan := search.Plan[rising]{
+		Queries: []search.Query{{Text: risingQuery(containers), Window: risingWindow}},
+		Conclude: func(results []search.Result) *rising {
+			found := &rising{rates: map[labels.Labels]float64{}, gaps: results[0].Gaps}
+			for _, sample := range results[0].Series {
+				found.rates[sample.Metric] = sample.F
+			}
+			return found
+		},
+	}
+	runner := search.NewRunner(env, searchEvery, func(time.Time, *rising) search.Plan[rising] { return plan })
+	return &LeakSearch{Runner: runner, resolution: env.Resolution}
 }
 
 func risingQuery(of model.Matchers) string {
-	return fmt.Sprintf("max by (node, namespace, pod, container) (deriv(%s[1h]) > %d)", of.Selector("container_memory_rss"), leastRate)
+	const text = "max by (node, namespace, pod, container) (deriv(%s[%.0fs]) > %d)"
+	return fmt.Sprintf(text, of.Selector("container_memory_rss"), risingWindow.Seconds(), leastRate)
 }
 
-// Due implements alert.Companion.
-func (s *LeakSearch) Due(at time.Time) ([]promql.Query, func([]promql.BatchResult)) {
-	if last := s.last.Load(); last != nil && at.Sub(last.at) < searchEvery {
-		return nil, nil
+// gapsOf returns the gaps of the queries that a request has run itself.
+func (s *LeakSearch) gapsOf(covered *coverage.Coverage, err error) search.Gaps {
+	if err != nil {
+		return search.Gaps{{Failed: true}}
 	}
-	return []promql.Query{{Text: risingQuery(containers), Time: at}}, func(results []promql.BatchResult) { s.accept(at, results[0]) }
+	return search.GapsOf(covered, time.Now().Add(-risingWindow), s.resolution)
 }
 
-func (s *LeakSearch) accept(at time.Time, r promql.BatchResult) {
-	found := &rising{at: at}
-	if r.Err == nil {
-		found.rates = trend.ValuesOf(r.Result)
-		found.lacking = problems.LackingNodes(&r.Result.Coverage)
-	}
-	s.last.Store(found)
-}
-
-// recent returns the last result, or nil if that is outdated or has failed. s may be nil.
-func (s *LeakSearch) recent() *rising {
-	if s == nil {
-		return nil
-	}
-	if last := s.last.Load(); last != nil && last.rates != nil && time.Since(last.at) < 2*searchEvery {
-		return last
-	}
-	return nil
+// hold adds the earlier leaks whose outcome is unknown to some new ones, and remembers them all.
+func (s *LeakSearch) hold(found leaks, outcomeOf func(container) search.Outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found.Hold(s.leaks, outcomeOf)
+	s.leaks = maps.Clone(found)
 }
 
 // findRising returns containers whose memory has risen, including all of a namespace unless that is empty. The
 // result of the rules' round also has the pods of namespaces that the caller may not see.
-func (s *Source) findRising(ctx context.Context, r *trend.Reader, namespace string) (*rising, error) {
-	if found := s.Search.recent(); found != nil {
-		return found, nil
+func (s *Source) findRising(ctx context.Context, r *trend.Reader, namespace string) *rising {
+	if found := s.Search.Recent(); found != nil && !found.gaps.HasFailed() {
+		return found
 	}
 	of := containers
 	if namespace != "" {
@@ -76,9 +91,5 @@ func (s *Source) findRising(ctx context.Context, r *trend.Reader, namespace stri
 	}
 	rates := r.Values(ctx, risingQuery(of))
 	covered, err := r.Finish()
-	found := &rising{at: r.At, rates: rates}
-	if !covered.Whole() {
-		found.lacking = []string{""}
-	}
-	return found, err
+	return &rising{rates: rates, gaps: s.Search.gapsOf(&covered, err)}
 }

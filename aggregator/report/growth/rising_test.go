@@ -13,9 +13,12 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/report/trend"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 )
 
 // A slowEvaluator fails each instant query.
@@ -23,6 +26,16 @@ type slowEvaluator struct{ trend.Evaluator }
 
 func (slowEvaluator) Instant(context.Context, string, time.Time, promql.Options) (*promql.Result, error) {
 	return nil, context.DeadlineExceeded
+}
+
+func newSource(evaluator trend.Evaluator) *Source {
+	return &Source{Policy: query.Policy{Anonymous: true}, Evaluator: evaluator, Search: NewLeakSearch(search.Env{Resolution: 15 * time.Second})}
+}
+
+// accept runs a round.
+func (s *LeakSearch) accept(result promql.BatchResult) {
+	_, accept := s.Due(time.Now())
+	accept([]promql.BatchResult{result})
 }
 
 func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
@@ -45,16 +58,16 @@ func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: slowEvaluator{}, Search: new(LeakSearch)}
-				s.Search.accept(time.Now(), c.result)
+				s := newSource(slowEvaluator{})
+				s.Search.accept(c.result)
 				time.Sleep(c.age)
+				needs := func(string) bool { return c.namespace == "" }
+				_, lacks := s.Leaks(t.Context(), c.namespace, nil, needs, time.Second)
+				if strings.Contains(lacks, "timed out") != c.queries || strings.Contains(lacks, "incomplete") != c.warns {
+					t.Errorf("got the warning %q", lacks)
+				}
 				if _, accept := s.Search.Due(time.Now()); (accept != nil) != (c.age >= searchEvery) {
 					t.Errorf("the next search is due: %t", accept != nil)
-				}
-				needs := func(string) bool { return c.namespace == "" }
-				_, lacks, err := s.Leaks(t.Context(), c.namespace, nil, needs, time.Second)
-				if (err != nil) != c.queries || (lacks != "") != c.warns {
-					t.Errorf("got the warning %q and the error %v", lacks, err)
 				}
 			})
 		})
@@ -76,16 +89,49 @@ func (e *emptyEvaluator) Range(_ context.Context, text string, _, _ time.Time, _
 
 func TestLeaksAreCheckedOnlyOnTheirNodes(t *testing.T) {
 	evaluator := new(emptyEvaluator)
-	s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: evaluator, Search: new(LeakSearch)}
+	s := newSource(evaluator)
 	growing := prom.Sample{Metric: labels.FromStrings("node", "worker7", "namespace", "shop", "pod", "cart", "container", "app"), F: 1e5}
-	s.Search.accept(time.Now(), promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
+	s.Search.accept(promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
 	limitOf := func(problems.Name, string) float64 { return 1e9 }
-	if _, _, err := s.Leaks(t.Context(), "", limitOf, nil, time.Minute); err != nil || len(evaluator.queries) == 0 {
-		t.Fatalf("%d queries, error %v", len(evaluator.queries), err)
+	if _, lacks := s.Leaks(t.Context(), "", limitOf, nil, time.Minute); lacks != "" || len(evaluator.queries) == 0 {
+		t.Fatalf("got %d queries, and the warning %q", len(evaluator.queries), lacks)
 	}
 	for _, text := range evaluator.queries {
 		if !strings.Contains(text, "worker7") {
 			t.Errorf("%s goes to all nodes", text)
+		}
+	}
+}
+
+func TestLeakIsHeldUntilAWholeResultEndsIt(t *testing.T) {
+	lacking := func(c coverage.Coverage) promql.BatchResult {
+		return promql.BatchResult{Result: &promql.Result{Coverage: c}}
+	}
+	for name, tt := range map[string]struct {
+		result promql.BatchResult
+		isHeld bool
+	}{
+		"its agent is down":         {lacking(coverage.Coverage{Missing: []coverage.Missing{{Node: "a"}}}), true},
+		"its kubelet is down":       {lacking(coverage.Coverage{Behind: []coverage.Missing{{Node: "a", Age: time.Hour}}}), true},
+		"its kubelet has restarted": {lacking(coverage.Coverage{Gaps: []coverage.Missing{{Node: "a"}}}), true},
+		"the queries fail":          {promql.BatchResult{Err: errors.New("no time")}, true},
+		"another agent is down":     {lacking(coverage.Coverage{Missing: []coverage.Missing{{Node: "b"}}}), false},
+		"the result is whole":       {lacking(coverage.Coverage{}), false},
+	} {
+		s := newSource(slowEvaluator{})
+		found := leaks{}
+		found.Add(container{pod: workload.PodName{Namespace: "shop", Name: "cart"}, node: "a", name: "app"}, growth.Container{Pod: "cart"})
+		s.Search.hold(found, nil)
+		s.Search.accept(tt.result)
+		leaksFor := func(limit float64) []problems.Leak {
+			all, _ := s.Leaks(t.Context(), "", func(problems.Name, string) float64 { return limit }, func(string) bool { return true }, time.Second)
+			return all
+		}
+		if ofOthers := leaksFor(0); len(ofOthers) > 0 {
+			t.Errorf("%s: a caller who may not see the pod gets %+v", name, ofOthers)
+		}
+		if got := leaksFor(1e9); (len(got) == 1 && got[0].Held) != tt.isHeld {
+			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 }

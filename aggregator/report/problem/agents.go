@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -44,9 +45,9 @@ func (r *run) readAgents() {
 		r.skip(whyLate, problems.VolumeFull, problems.Throttled)
 		return
 	}
-	r.readVolumes(found)
+	r.readVolumes(found.volumes)
 	if r.recordsPods() {
-		r.readThrottling(found.results[throttlingSearch])
+		r.readThrottling(found.throttled)
 	}
 }
 
@@ -58,8 +59,8 @@ func (r *run) awaitSearch(ctx context.Context) (err error) {
 	if r.pods.Empty() {
 		return nil
 	}
-	r.fetched.search, err = r.Search.recent(ctx, r.deadline, r.request.Timeout >= r.Timeout)
-	if errors.Is(err, errLate) {
+	r.fetched.search, err = r.Search.Get(ctx, r.deadline, r.request.Timeout >= r.Timeout)
+	if errors.Is(err, search.ErrLate) {
 		return nil
 	}
 	return err
@@ -79,7 +80,7 @@ func (r *run) awaitKills(ctx context.Context) (err error) {
 			return fetched, !fetched.failed && r.request.Timeout >= r.Timeout
 		})
 	}
-	if errors.Is(err, errLate) {
+	if errors.Is(err, search.ErrLate) {
 		found, err = foundKills{lacks: whyLate}, nil
 	}
 	r.fetched.kills = found

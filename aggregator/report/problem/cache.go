@@ -2,16 +2,15 @@ package problem
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 )
 
 // maxEntries limits the results in a cache. Further scopes are served without it.
 const maxEntries = 128
-
-var errLate = errors.New("the result of another request did not arrive in time")
 
 // A cache holds the last result for each scope. The zero cache is empty.
 type cache[T any] struct {
@@ -28,7 +27,7 @@ type entry[T any] struct {
 }
 
 // get returns a recent result for the key, or else that of fetch. Concurrent calls share one fetch, and
-// fail with errLate at their deadline. A result that fetch rejects, or that ctx has cut short, is not shared.
+// fail with [search.ErrLate] at their deadline. A result that fetch rejects, or that ctx has cut short, is not shared.
 func (c *cache[T]) get(ctx context.Context, key string, maxAge time.Duration, deadline time.Time, fetch func() (_ T, keep bool)) (none T, _ error) {
 	for {
 		e, found := c.lookup(key, maxAge)
@@ -42,7 +41,7 @@ func (c *cache[T]) get(ctx context.Context, key string, maxAge time.Duration, de
 		case <-ctx.Done():
 			return none, ctx.Err()
 		case <-time.After(max(time.Until(deadline), time.Millisecond)):
-			return none, errLate
+			return none, search.ErrLate
 		case <-e.done:
 			if e.valid {
 				return e.value, nil

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fleettest"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -66,7 +67,7 @@ func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
 		c.fleet.Recorder.Replace(kind, nil)
 	}
 	return c, &Source{
-		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Search: &Search{Batch: c.Batch}, Resolution: resolution,
+		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Search: NewSearch(search.Env{Batch: c.Batch, Resolution: resolution}), Resolution: resolution,
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 100, Memory: 100} },
 	}
 }
@@ -158,7 +159,7 @@ func (c *cluster) States(_ context.Context, node string, q *states.Query, tail a
 }
 
 // Batch returns the results of a search.
-func (c *cluster) Batch(context.Context, []promql.Query) []promql.BatchResult {
+func (c *cluster) Batch(_ context.Context, queries []promql.Query) []promql.BatchResult {
 	c.searches.Add(1)
 	var covered coverage.Coverage
 	if c.down != "" {
@@ -171,7 +172,8 @@ func (c *cluster) Batch(context.Context, []promql.Query) []promql.BatchResult {
 		}
 		return resultOf(all, covered)
 	}
-	return []promql.BatchResult{spaceSearch: volumes(0.05), availableSearch: volumes(5), inodesSearch: resultOf(nil, covered), throttlingSearch: c.throttling}
+	ofVolumes := []promql.BatchResult{spaceSearch: volumes(0.05), availableSearch: volumes(5), inodesSearch: resultOf(nil, covered), measuredSearch: volumes(100)}
+	return append([]promql.BatchResult{c.throttling}, ofVolumes...)[:len(queries)]
 }
 
 func resultOf(series engine.Vector, covered coverage.Coverage) promql.BatchResult {

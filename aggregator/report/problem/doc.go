@@ -14,7 +14,8 @@
 //	running.go      the findings of aggregator/running: the control plane, flapping, refused pods and overdue CronJobs
 //	newest.go       the newest samples of nodes and containers
 //	agents.go       past OOM kills, and the wait for the search
-//	search.go       the periodic search for full volumes (volumes.go) and throttling (throttling.go)
+//	search.go       the periodic search for full volumes (volumes.go) and throttling (throttling.go), which
+//	                aggregator/search runs
 //	leaks.go        memory leaks, from package growth
 //	requests.go     failing requests and bad rollouts, from aggregator/requests
 //	onsets.go       since, for crash loops, full volumes and throttling; package onset runs the queries. The other

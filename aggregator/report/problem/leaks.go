@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
@@ -15,12 +15,12 @@ const leaksMaxAge = 5 * time.Minute
 // Leaks finds the containers whose memory grows. *growth.Source implements it.
 type Leaks interface {
 	Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, needs func(node string) bool, timeout time.Duration) (
-		all []growth.Container, lacks string, err error)
+		all []problems.Leak, lacks string)
 }
 
 // foundLeaks is the result of a search. Callers with the same namespaces share it.
 type foundLeaks struct {
-	growing []growth.Container
+	growing []problems.Leak
 	lacks   string
 }
 
@@ -39,13 +39,10 @@ func (r *run) awaitLeaks(ctx context.Context, readFacts func() error) error {
 		if readFacts() != nil || len(r.facts.Pods) == 0 { // The checks return that error.
 			return foundLeaks{}, false
 		}
-		growing, lacks, err := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LimitsAtRisk(), r.needs, time.Until(r.deadline))
-		if err != nil {
-			growing, lacks = nil, "the search for growing memory failed or timed out, and is repeated within 5 minutes"
-		}
+		growing, lacks := r.Leaks.Leaks(ctx, r.request.Namespace, r.facts.LimitsAtRisk(), r.needs, time.Until(r.deadline))
 		return foundLeaks{growing, lacks}, lacks == "" || r.request.Timeout >= r.Timeout
 	})
-	if errors.Is(err, errLate) {
+	if errors.Is(err, search.ErrLate) {
 		found, err = foundLeaks{lacks: whyLate}, nil
 	}
 	r.fetched.leaks = found

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -23,7 +25,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
-	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -115,7 +116,7 @@ func TestRequestsSearchOnlyIfNoRoundHas(t *testing.T) {
 		if got := report(t.Context(), s, ""); !strings.HasSuffix(got, "not [volume_full], not [throttled]") {
 			t.Errorf("after a failed round: got %s", got)
 		}
-		if got := requestFor(searchMaxAge); got != 0 {
+		if got := requestFor(3 * time.Minute); got != 0 {
 			t.Errorf("got %d searches after a round", got)
 		}
 		if got := report(t.Context(), s, ""); !strings.Contains(got, "volume_full shop-data") {
@@ -128,7 +129,7 @@ func TestRequestsSearchOnlyIfNoRoundHas(t *testing.T) {
 func volumesAfterRound(ctx context.Context, s *Source, space promql.BatchResult) string {
 	queries, accept := s.Search.Due(time.Now())
 	results := slices.Repeat([]promql.BatchResult{resultOf(nil, coverage.Coverage{})}, len(queries))
-	results[spaceSearch] = space
+	results[1+spaceSearch] = space // The query for throttling is the first.
 	accept(results)
 	parts := strings.Split(report(ctx, s, ""), ", ")
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, "volume_full") }), ", ")
@@ -175,15 +176,21 @@ func TestInterruptedVolumesAreUnchecked(t *testing.T) {
 	for name, tt := range map[string]struct {
 		covered func(period.Period) coverage.Coverage
 		ago     int64 // seconds since its end
+		isFirst bool
 		want    string
 	}{
-		"a gap until now":  {gap, 0, unchecked},
-		"an earlier gap":   {gap, 40, ""},
-		"a loss until now": {loss, 0, unchecked},
-		"an earlier loss":  {loss, 40, ""},
+		"a gap until now":               {gap, 0, false, unchecked},
+		"an earlier gap":                {gap, 40, false, ""},
+		"a gap before the first search": {gap, 40, true, unchecked},
+		"a loss until now":              {loss, 0, false, unchecked},
+		"an earlier loss":               {loss, 40, false, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			_, s := troubled(t, 2)
+			if !tt.isFirst {
+				volumesAfterRound(t.Context(), s, resultOf(nil, coverage.Coverage{}))
+				time.Sleep(searchEvery)
+			}
 			end := time.Now().Unix() - tt.ago
 			covered := tt.covered(period.Period{From: end - 300, To: end})
 			if got := volumesAfterRound(t.Context(), s, resultOf(nil, covered)); got != tt.want {
@@ -270,9 +277,9 @@ func (a *slowAgents) States(ctx context.Context, q states.Query, timeout time.Du
 	return a.Fleet.States(ctx, q, timeout, add)
 }
 
-func (a *slowAgents) Leaks(context.Context, string, func(problems.Name, string) float64, func(string) bool, time.Duration) ([]growth.Container, string, error) {
+func (a *slowAgents) Leaks(context.Context, string, func(problems.Name, string) float64, func(string) bool, time.Duration) ([]problems.Leak, string) {
 	a.wait()
-	return nil, "", nil
+	return nil, ""
 }
 
 func (a *slowAgents) Findings(context.Context) problems.RequestFindings {
@@ -293,10 +300,10 @@ func TestWaitingRequestHoldsNoTurn(t *testing.T) {
 		s.Leaks = agents
 		s.Requests = agents
 		s.Onsets = agents
-		s.Search.Batch = func(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+		s.Search = NewSearch(search.Env{Batch: func(ctx context.Context, queries []promql.Query) []promql.BatchResult {
 			agents.wait()
 			return c.Batch(ctx, queries)
-		}
+		}})
 		_, _, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: time.Minute})
 		if err != nil || agents.steps != 7 || agents.held {
 			t.Errorf("got %v after %d steps; a turn was held: %t", err, agents.steps, agents.held)
@@ -356,7 +363,7 @@ func TestThrottling(t *testing.T) {
 		return resultOf(engine.Vector{{Metric: l, F: 0.8}}, coverage.Coverage{})
 	}
 	off := func(node string) promql.BatchResult {
-		return resultOf(nil, coverage.Coverage{Expected: 3, Answered: 3, Uncollected: []coverage.Absence{{Node: node, Why: "it is off"}}})
+		return resultOf(nil, coverage.Coverage{Expected: 3, Answered: 3, Uncollected: []coverage.Absence{{Node: node, To: math.MaxInt64, Why: "it is off"}}})
 	}
 	const found = "shop-1: Container app was throttled in 80 % of its CPU periods in the last 5 minutes: raise or remove its CPU limit of 200m."
 	for name, tt := range map[string]struct {
@@ -414,7 +421,7 @@ func TestCacheSharesOnlyWholeResults(t *testing.T) {
 		go func() { _ = get(t.Context(), true, time.Minute) }()
 		synctest.Wait()
 		impatient, patient := get(t.Context(), true, time.Second), get(t.Context(), true, time.Minute)
-		if calls.Load() != 3 || impatient != errLate || patient != nil {
+		if calls.Load() != 3 || !errors.Is(impatient, search.ErrLate) || patient != nil {
 			t.Errorf("got %d calls, %+v and %+v", calls.Load(), impatient, patient)
 		}
 	})
@@ -453,7 +460,7 @@ func TestSourceThatIsOffOnAllNodes(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			covered := coverage.Coverage{Expected: 2, Answered: 2}
 			for i := range nodes {
-				covered.Uncollected = append(covered.Uncollected, coverage.Absence{Node: fmt.Sprint("node-", i), Off: true, Why: "the source was off; set a value"})
+				covered.Uncollected = append(covered.Uncollected, coverage.Absence{Node: fmt.Sprint("node-", i), To: math.MaxInt64, Off: true, Why: "the source was off; set a value"})
 			}
 			c, s := troubled(t, 2)
 			c.throttling = resultOf(nil, covered)

@@ -40,7 +40,7 @@ type fetched struct {
 	nodes, pods *newestSamples
 	kills       foundKills
 	// search is nil if it has timed out.
-	search   *searchResult
+	search   *searchReport
 	leaks    foundLeaks
 	requests problems.RequestFindings
 }

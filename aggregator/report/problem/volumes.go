@@ -9,9 +9,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/search"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -19,6 +18,12 @@ import (
 // inodeHistory is how far back a free inode proves that a volume has a limit of inodes, in seconds. The
 // alert VolumeAlmostOutOfInodes has the same window.
 const inodeHistory = 24 * 3600
+
+// volumeStartUp is how long a kubelet that has restarted may omit its volumes. It lists them once a minute, and then measures them.
+const volumeStartUp = 2 * time.Minute
+
+// maxNamedNodes limits the nodes that a query names. For more, it reads all.
+const maxNamedNodes = 100
 
 const claimLabel = "persistentvolumeclaim"
 
@@ -49,80 +54,101 @@ func inodesQuery() string {
 		fmt.Sprintf("max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[%ds]))", inodeHistory)
 }
 
-// readVolumes takes the full volumes from a search.
-func (r *run) readVolumes(found *searchResult) {
-	results := []promql.BatchResult{found.results[spaceSearch], found.results[availableSearch], found.results[inodesSearch]}
-	if slices.ContainsFunc(results, func(result promql.BatchResult) bool { return result.Err != nil }) {
-		r.skip("the search for full volumes failed or timed out", problems.VolumeFull)
-		return
+// The queries for volumes. The last one runs only while a volume is full.
+const (
+	spaceSearch = iota
+	availableSearch
+	inodesSearch
+	measuredSearch
+)
+
+// volumeQueries returns the queries for volumes. window is as in [search.Query].
+func volumeQueries(window time.Duration, last volumeReport) (all []search.Query) {
+	texts := []string{spaceSearch: spaceQuery(), availableSearch: availableQuery(), inodesSearch: inodesQuery()}
+	if len(last.found) > 0 {
+		texts = append(texts, last.measuredQuery())
 	}
-	type place struct {
-		claim problems.Name
-		node  string
+	for _, text := range texts {
+		all = append(all, search.Query{Text: text, Window: window})
 	}
-	volumes := map[place]*problems.Volume{}
-	volumeOf := func(l labels.Labels) *problems.Volume {
-		at := place{problems.Name{Namespace: l.Get(model.NamespaceLabel), Name: l.Get(claimLabel)}, l.Get(model.NodeLabel)}
-		if volumes[at] == nil {
-			volumes[at] = &problems.Volume{Claim: at.claim, Node: at.node}
-		}
-		return volumes[at]
-	}
-	for l, free := range r.selected(found.results[spaceSearch]) {
-		volumeOf(l).Space = 1 - free
-	}
-	for l, bytes := range r.selected(found.results[availableSearch]) {
-		volumeOf(l).Available = uint64(math.Round(bytes))
-	}
-	for l, free := range r.selected(found.results[inodesSearch]) {
-		volumeOf(l).Inodes = 1 - free
-	}
-	for _, v := range volumes {
-		if max(v.Space, v.Inodes) >= problems.Full {
-			r.facts.Volumes = append(r.facts.Volumes, *v)
-		}
-	}
-	lacking := slices.Concat(r.unreadVolumes(results), r.interruptedVolumes(found))
-	if unread := r.countNeeded(lacking); unread > 0 {
-		r.skip("the volumes of "+obs.Count(unread, "node")+" could not be read", problems.VolumeFull)
-	}
+	return all
 }
 
-// unreadVolumes returns the nodes of which some results lack the newest samples. The volumes of a silent node
-// leave the result about six slots after its last sample.
-func (r *run) unreadVolumes(results []promql.BatchResult) (nodes []string) {
-	for _, result := range results {
-		for _, m := range result.Result.Coverage.Missing {
-			nodes = append(nodes, m.Node)
-		}
-		for _, m := range result.Result.Coverage.Behind {
-			if m.Age > model.StaleSlots*r.Resolution {
-				nodes = append(nodes, m.Node)
-			}
-		}
-	}
-	return nodes
+type volumeOnNode struct {
+	claim problems.Name
+	node  string
 }
 
-// interruptedVolumes returns the nodes that respond, but have a gap or a loss at the time of a search. It ignores the
-// query for inodes, whose coverage describes a whole day.
-func (r *run) interruptedVolumes(found *searchResult) (nodes []string) {
-	covered := &found.results[spaceSearch].Result.Coverage
-	// The slot of the search counts, and so does the slot before it: a kubelet that has restarted omits the volumes at first.
-	slot := int64(r.Resolution / time.Second)
-	at := found.at.Unix()
-	since := at - at%slot - slot
-	for _, m := range covered.Gaps {
-		if m.GapEnd > since {
-			nodes = append(nodes, m.Node)
+func volumeOf(l labels.Labels) volumeOnNode {
+	return volumeOnNode{problems.Name{Namespace: l.Get(model.NamespaceLabel), Name: l.Get(claimLabel)}, l.Get(model.NodeLabel)}
+}
+
+// A volumeReport has the full volumes.
+type volumeReport struct {
+	found search.Findings[volumeOnNode, problems.Volume]
+	gaps  search.Gaps
+	nodes int
+}
+
+// measuredQuery returns the volumes that have a sample, on the nodes of the full volumes. A kubelet may omit a volume
+// without any trace in the coverage, as it does after a restart.
+func (last volumeReport) measuredQuery() string {
+	var nodes []string
+	for v := range last.found {
+		nodes = append(nodes, v.node)
+	}
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+	var ms model.Matchers
+	if len(nodes) <= maxNamedNodes {
+		ms = ms.With(model.AnyOf(model.NodeLabel, nodes...))
+	}
+	return fmt.Sprintf("max by (namespace, persistentvolumeclaim, node) (%s)", ms.Selector("kubelet_volume_stats_capacity_bytes"))
+}
+
+// next returns the report for the results of [volumeQueries].
+func (last volumeReport) next(results []search.Result) volumeReport {
+	values := make([]map[volumeOnNode]float64, measuredSearch+1)
+	next := volumeReport{found: search.Findings[volumeOnNode, problems.Volume]{}}
+	for i, result := range results {
+		next.gaps = append(next.gaps, result.Gaps...)
+		next.nodes = max(next.nodes, result.Nodes)
+		values[i] = map[volumeOnNode]float64{}
+		for _, sample := range result.Series {
+			values[i][volumeOf(sample.Metric)] = sample.F
 		}
 	}
-	for _, a := range covered.Lost {
-		if a.To > since {
-			nodes = append(nodes, a.Node)
+	used := func(query int, at volumeOnNode) float64 {
+		if free, isScarce := values[query][at]; isScarce {
+			return 1 - free
+		}
+		return 0
+	}
+	for _, sample := range slices.Concat(results[spaceSearch].Series, results[inodesSearch].Series) {
+		at := volumeOf(sample.Metric)
+		next.found.Add(at, problems.Volume{
+			Claim: at.claim, Node: at.node, Space: used(spaceSearch, at), Inodes: used(inodesSearch, at),
+			Available: uint64(math.Round(values[availableSearch][at])),
+		})
+	}
+	next.found.Hold(last.found, func(at volumeOnNode) search.Outcome {
+		if _, isMeasured := values[measuredSearch][at]; !isMeasured {
+			return search.Unknown
+		}
+		return next.gaps.Outcome(at.node)
+	})
+	return next
+}
+
+// readVolumes reads the full volumes that the caller may see.
+func (r *run) readVolumes(report volumeReport) {
+	for at, found := range report.found {
+		if r.concerns(at.claim.Namespace) {
+			found.Value.Held = found.Held
+			r.facts.Volumes = append(r.facts.Volumes, found.Value)
 		}
 	}
-	return nodes
+	r.skipGaps(problems.VolumeFull, "the volumes", report.gaps, report.nodes)
 }
 
 // readClaims reads the current claims if a volume is full. Volumes are also checked if claims are not watched.

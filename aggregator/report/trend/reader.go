@@ -66,11 +66,6 @@ func (r *Reader) Values(ctx context.Context, text string) map[labels.Labels]floa
 	if !r.accept(result, err) {
 		return nil
 	}
-	return ValuesOf(result)
-}
-
-// ValuesOf returns the values of an instant vector, by labels.
-func ValuesOf(result *promql.Result) map[labels.Labels]float64 {
 	vector, _ := result.Value.(prom.Vector)
 	all := make(map[labels.Labels]float64, len(vector))
 	for _, sample := range vector {

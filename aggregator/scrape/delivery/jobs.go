@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 	"unique"
@@ -101,6 +102,25 @@ func (all *Jobs) TypeOf(namespace, name, workload, metric string) (_ targets.Val
 	}
 	declared, hasServed := j.metrics[unique.Make(metric)]
 	return declared, hasServed
+}
+
+// JobsWith returns the sorted jobs that have served a metric, by namespace.
+func (c *Catalog) JobsWith(metric string) map[string][]string {
+	all := c.served
+	all.mu.RLock()
+	defer all.mu.RUnlock()
+	wanted := unique.Make(metric)
+	found := map[string][]string{}
+	for name, j := range all.jobs {
+		if _, hasServed := j.metrics[wanted]; hasServed {
+			found[name.namespace] = append(found[name.namespace], name.job)
+		}
+	}
+	for namespace, jobs := range found {
+		slices.Sort(jobs)
+		found[namespace] = slices.Compact(jobs)
+	}
+	return found
 }
 
 // add records the metrics of a target. There are none if its scrapes fail.

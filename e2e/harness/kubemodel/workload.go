@@ -53,6 +53,8 @@ type Behaviour struct {
 	// NoMetrics is set if only the metrics port fails.
 	NoMetrics   bool
 	ExtraSeries int
+	// LongLabel is set if a series has a label that is longer than Rollcall stores.
+	LongLabel bool
 	// Work is the length of each attempt of a Job, and FailedAttempts is how many attempts of each Job fail.
 	Work           time.Duration
 	FailedAttempts int
@@ -78,6 +80,9 @@ type Spec struct {
 	JobDeadline time.Duration
 	// Scheduler is empty for the default scheduler.
 	Scheduler string
+	// ProxyOf, if not nil, is the workload whose requests its pods count as ingress-nginx does, instead of their own.
+	// CollectorOf is the same for an OpenTelemetry Collector.
+	ProxyOf, CollectorOf *Workload
 }
 
 // A revision is one version of a pod template.
@@ -128,6 +133,7 @@ type Workload struct {
 	annotations map[string]string
 	edits       int
 	refusals    refusals
+	requests    requests
 }
 
 // A workloadVersion identifies a version of a workload's object, whose controller writes a status of type S.

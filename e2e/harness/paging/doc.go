@@ -8,6 +8,7 @@
 //	scene.go                the steps of one event
 //	ordinary.go             the events of ordinary life
 //	failures.go             the failures of workloads, and what people do meanwhile
+//	sources.go              failing requests whose target, proxy or collector falls silent
 //	nodes.go                the events of nodes
 //	troubles.go             the events of the API server, and of Rollcall itself
 //	controlplane.go         the other events of the control plane, and the faults that they cause

@@ -116,5 +116,6 @@ var (
 	}
 	// These raise no alert. They only delay the others.
 	noAggregator = &FaultKind{name: "has no aggregator"}
+	silentSource = &FaultKind{name: "has no source that counts its requests"}
 	restart      = &FaultKind{name: "restarts an aggregator"}
 )

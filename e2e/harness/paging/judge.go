@@ -122,6 +122,8 @@ func blinds(other, f *Fault) bool {
 		return true
 	case restart:
 		return f.Kind.isLearned
+	case silentSource:
+		return f.Kind == failingRequests && f.Subject == other.Subject
 	case apiServerDown:
 		return f.Kind != apiServerDown && f.Kind != apiServerFlapping
 	default:

@@ -23,6 +23,7 @@ func (o *observer) observeWorkload(w *kubemodel.Workload) {
 	}
 	h := o.workloads[w]
 	o.observeRequests(w, pods, h)
+	o.observeSource(w)
 	if w.Kind == kubemodel.CronJob {
 		o.observeRuns(w, pods)
 		return
@@ -88,14 +89,13 @@ func (o *observer) observePod(p *kubemodel.Pod) {
 	if p.LacksImage() {
 		report(missingImage, missingImage.pendingFor)
 	}
-	scrapeFails := p.Behaviour.NoMetrics || kubemodel.UsualSamples+p.Behaviour.ExtraSeries > SampleLimit
 	failing := o.open[faultID{targetDown, subjectOfWorkload(p.Workload), p.Name, p.Node.Name}]
 	staysDown := p.Node.Off && failing != nil && failing.To == o.Length-kubemodel.Tick
 	switch {
 	case !o.Monitored[subjectOfWorkload(p.Workload)]:
-	case scrapeFails && p.HasStarted():
+	case failsScrapes(p) && p.HasStarted():
 		report(targetDown, targetDown.pendingFor)
-	case p.Crashing, p.LacksImage(), staysDown: // Other alerts must report the pod, and a scrape may succeed between two crashes.
+	case p.Crashing, p.LacksImage(), p.Behaviour.LongLabel, staysDown: // Other alerts must report the pod, and a scrape may succeed between two crashes.
 		report(targetDown, never)
 	}
 }

@@ -38,13 +38,17 @@ type Story struct {
 	Record
 	Cluster *kubemodel.Cluster
 	// Monitored has the workloads that need a PodMonitor of the same name. It includes those that are created later.
-	Monitored      map[Subject]bool
+	Monitored map[Subject]bool
+	// Services has the workloads that need a Service of the same name.
+	Services       []Subject
 	SilentKubelets map[*kubemodel.Node]bool
 	Aggregators    []AggregatorState
 
 	random   *rand.Rand
 	scenes   []*scene
 	observer observer
+	// sources has the workload that counts the requests of another, if that source falls silent.
+	sources map[*kubemodel.Workload]*kubemodel.Workload
 	// names counts the workloads that have been named.
 	names int
 }
@@ -55,6 +59,7 @@ func NewStory(seed uint64, start time.Time) *Story {
 	s := &Story{
 		Record: Record{Receivers: drawReceivers(random)}, Cluster: kubemodel.New(start.Add(-prehistory)),
 		Monitored: map[Subject]bool{}, SilentKubelets: map[*kubemodel.Node]bool{}, Aggregators: make([]AggregatorState, 1+random.IntN(2)), random: random,
+		sources: map[*kubemodel.Workload]*kubemodel.Workload{},
 	}
 	s.observer = observer{
 		Story: s, open: map[faultID]*Fault{}, workloads: map[*kubemodel.Workload]*workloadHistory{},
@@ -67,6 +72,7 @@ func NewStory(seed uint64, start time.Time) *Story {
 	s.draw(failures, 2)
 	s.draw(troubles, random.IntN(3))
 	s.draw(controlPlaneEvents, random.IntN(2))
+	s.draw(silentSources, 1)
 	for s.Cluster.Now.Before(start) {
 		s.Cluster.Step()
 	}

@@ -27,7 +27,7 @@ var troubles = []event{
 	{"silent kubelet", func(s *scene) {
 		n := pick(s, s.Cluster.Nodes...)
 		s.after(s.opening(), subjectOfNode(n), "has a kubelet that serves no samples", func() { s.SilentKubelets[n] = true })
-		s.after(s.minutes(2, 20), subjectOfNode(n), "serves samples again", func() { s.SilentKubelets[n] = false })
+		s.after(s.seconds(10, 1200), subjectOfNode(n), "serves samples again", func() { s.SilentKubelets[n] = false })
 	}},
 }
 

@@ -480,7 +480,7 @@
     autoscalers: The autoscalers that target it.
     traffic: Its requests in the last 5 minutes. The figures are up to about a minute old.
     trafficUnread: True if it may report requests, which were not read because of `cached`, the timeout, an error or `trafficOutage`.
-    trafficOutage: Names the targets that have served its metrics of requests, and are down. `traffic` is then absent, or lacks their requests.
+    trafficOutage: Names a target, proxy or collector that has counted its requests, and is down or not scraped. `traffic` is then absent, or lacks their requests.
 
 - title: Schedule
   about: The runs of a CronJob.

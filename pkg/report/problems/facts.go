@@ -6,7 +6,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
-	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -56,7 +55,7 @@ type Facts struct {
 	Volumes []Volume
 	// Throttled has the containers with at least [FewThrottled] throttled periods in the last [ThrottlingWindow].
 	Throttled   []ThrottledContainer
-	Growing     []growth.Container
+	Growing     []Leak
 	Failures    []Failure
 	Regressions []Regression
 	Shortages   []Shortage
@@ -71,6 +70,8 @@ type Facts struct {
 	histories map[owner]*state.History
 	// unscheduled caches the results of [Facts.hasUnscheduledPod].
 	unscheduled map[string]bool
+	// mounts caches the results of [Facts.isMountedOn].
+	mounts map[mount]bool
 }
 
 // A Name identifies a pod or a claim.

@@ -7,11 +7,19 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // shortestLeak is the shortest run whose OOM kill suggests a leak, in seconds. An earlier kill suggests a costly start.
 const shortestLeak = 1800
+
+// A Leak is a container whose memory grows steadily.
+type Leak struct {
+	growth.Container
+	// Held is set if the last check lacked the container's memory. The growth is then from an earlier check.
+	Held bool
+}
 
 // leakLimit returns the memory limit of a running container, in bytes, or 0 if it has none of its own.
 func (f *Facts) leakLimit(pod Name, container string) float64 {
@@ -71,6 +79,9 @@ func leaks(f *Facts) (all []Problem) {
 		p.Since, p.FullAt, p.weight = c.Since, c.FullAt, -float64(c.FullAt)
 		p.Detail = fmt.Sprintf("The memory of container %s grows by %s an hour, and reaches its limit of %s %s.",
 			c.Name, obs.Bytes(int64(c.PerHour)), obs.Bytes(int64(limit)), inAbout(c.FullAt-f.Now))
+		if c.Held {
+			p.hold()
+		}
 		all = append(all, p)
 	}
 	return all

@@ -25,7 +25,7 @@ func TestLeaks(t *testing.T) {
 			f := &Facts{Now: now, Pods: map[Name]*state.Object{}}
 			f.pod("cart-0", status{Name: "app", Running: now + tt.started, Last: ended(state.OOMKilled, 137, 4*hour, 3*hour)})
 			g := growth.Growth{PerHour: 100, Since: now + tt.since, FullAt: now + tt.fullAt}
-			f.Growing = []growth.Container{{Namespace: "shop", Pod: "cart-0", Name: "app", Limit: tt.limit, Growth: g}}
+			f.Growing = []Leak{{Container: growth.Container{Namespace: "shop", Pod: "cart-0", Name: "app", Limit: tt.limit, Growth: g}}}
 			got := ""
 			for _, p := range Find(f, 100).Problems {
 				got += p.Detail
@@ -59,7 +59,7 @@ func TestLeakNeedsMoreThanGrowth(t *testing.T) {
 			f := &Facts{Now: now, Pods: map[Name]*state.Object{}}
 			f.pod("cart-0", status{Name: "app", Running: now - 3*hour})
 			g := growth.Growth{PerHour: 100, Since: now - 2*hour, FullAt: now + hour}
-			f.Growing = []growth.Container{{Namespace: "shop", Pod: "cart-0", Name: "app", Limit: 1000, Growth: g}}
+			f.Growing = []Leak{{Container: growth.Container{Namespace: "shop", Pod: "cart-0", Name: "app", Limit: 1000, Growth: g}}}
 			tt.setUp(f)
 			if got := Find(f, 100).Counts[MemoryLeak]; got != tt.want {
 				t.Errorf("got %d leaks, want %d", got, tt.want)

@@ -57,7 +57,7 @@ func minutesAsLeak(trace []float64, stretch int, last *state.Termination) (minut
 		f := &Facts{Now: at, Pods: map[Name]*state.Object{}}
 		f.pod("a", status{Name: "app", Running: now, Last: last}).Pod.Spec.Containers[1].Resources = memory(traceLimit)
 		f.Memory = []Memory{{Pod: Name{"shop", "a"}, Container: "app", Node: "n1", Slot: at, Bytes: uint64(used)}}
-		f.Growing = []growth.Container{{Namespace: "shop", Pod: "a", Name: "app", Limit: traceLimit, Growth: *g}}
+		f.Growing = []Leak{{Container: growth.Container{Namespace: "shop", Pod: "a", Name: "app", Limit: traceLimit, Growth: *g}}}
 		minutes += len(leaks(f)) * growth.Step / 60
 	}
 	return minutes

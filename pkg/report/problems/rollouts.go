@@ -9,6 +9,8 @@ type Regression struct {
 	// At is in Unix seconds.
 	At      int64
 	Verdict string
+	// Held is set if the last check could not judge the rollout. Verdict is then from an earlier check.
+	Held bool
 }
 
 // badRollouts lists the regressions of the workloads that still have pods, the newest as the worst.
@@ -24,10 +26,14 @@ func badRollouts(f *Facts) (all []Problem) {
 		if !hasPods[subject{namespace: r.Namespace, workload: r.Workload}] {
 			continue
 		}
-		all = append(all, Problem{
+		p := Problem{
 			Type: BadRollout, Severity: Warning, Kind: r.Workload.Kind, Namespace: r.Namespace, Name: r.Workload.Name,
 			Since: r.At, Detail: r.Verdict, weight: float64(r.At),
-		})
+		}
+		if r.Held {
+			p.hold()
+		}
+		all = append(all, p)
 	}
 	return all
 }

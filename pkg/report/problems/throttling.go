@@ -39,6 +39,8 @@ type ThrottledContainer struct {
 	Pod       Name
 	Container string
 	Share     float64
+	// Held is set if the last check lacked the container's periods. Share is then from an earlier check.
+	Held bool
 }
 
 // throttled finds the containers that their CPU limit slows down.
@@ -56,6 +58,9 @@ func throttled(f *Facts) (all []Problem) {
 		p.weight = min(1, t.Share)
 		p.Detail = fmt.Sprintf("Container %s was throttled in %s of its CPU periods in the last %d minutes: raise or remove its CPU limit of %s.",
 			t.Container, percent(p.weight), ThrottlingWindow/60, millicores(limit))
+		if t.Held {
+			p.hold()
+		}
 		all = append(all, p)
 	}
 	return all

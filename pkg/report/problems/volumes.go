@@ -19,6 +19,8 @@ type Volume struct {
 	Space, Inodes float64
 	// Available is in bytes.
 	Available uint64
+	// Held is set if the volume has had no sample since it was found to be full.
+	Held bool
 }
 
 // fullVolumes omits the claims that all pods mount read-only, which cannot fill up, and those that are exempt.
@@ -34,6 +36,9 @@ func fullVolumes(f *Facts) (all []Problem) {
 		if p.weight < Full || mounted && writer == "" || exempt(f.Claims[v.Claim]) {
 			continue
 		}
+		if v.Held && !f.isMountedOn(v.Claim, v.Node) { // That explains the lack of samples.
+			continue
+		}
 		if mounted {
 			p.Workload = f.Pods[Name{p.Namespace, writer}].Workload(writer)
 		}
@@ -44,9 +49,31 @@ func fullVolumes(f *Facts) (all []Problem) {
 		if v.Inodes > v.Space {
 			p.Detail = fmt.Sprintf("The volume has used %s of its inodes.", percent(v.Inodes))
 		}
+		if v.Held {
+			p.hold()
+		}
 		all = append(all, p)
 	}
 	return all
+}
+
+// isMountedOn reports whether a pod on a node mounts a claim.
+func (f *Facts) isMountedOn(claim Name, node string) bool {
+	if f.mounts == nil {
+		f.mounts = map[mount]bool{}
+		for pod, o := range f.Pods {
+			for _, c := range o.Pod.Spec.Claims {
+				m := mount{claimOf(pod, c), o.Pod.Node}
+				f.mounts[m] = f.mounts[m] || !o.Pod.Finished()
+			}
+		}
+	}
+	return f.mounts[mount{claim, node}]
+}
+
+type mount struct {
+	claim Name
+	node  string
 }
 
 // exempt reports whether a claim can only be read, or has the label with which kubernetes-mixin's users mark a

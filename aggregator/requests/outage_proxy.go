@@ -1,0 +1,138 @@
+package requests
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// proxyTargets has the targets of the jobs that serve one metric of proxies. working is set only if some are silent.
+type proxyTargets struct {
+	silent  targetStates
+	working []coverage.Target
+}
+
+// silentProxies returns the proxies that have counted requests of some workloads, and are silent at the end of a span. only is
+// as in [reader.readFeed]. The callers' sidecars do not count, because a caller that is down sends no requests.
+func (r *reader) silentProxies(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[*apiv1.Workload][]silentSource {
+	found := map[*apiv1.Workload][]silentSource{}
+	byMetric := map[string]proxyTargets{}
+	for _, f := range r.callerFeeds(all) {
+		if f.isOutbound {
+			continue
+		}
+		proxy, isRead := byMetric[f.requests()]
+		if !isRead {
+			r.withAllRights(ctx, func(ctx context.Context) { proxy = r.proxyTargetsOf(ctx, f, p) })
+			byMetric[f.requests()] = proxy
+		}
+		if len(proxy.silent) == 0 {
+			continue
+		}
+		counters := r.countersOf(ctx, f, only, p)
+		for _, w := range all {
+			if source, isSilent := r.judgeProxy(f, proxy, counters.of(f, w)); isSilent {
+				found[w] = append(found[w], source)
+			}
+		}
+	}
+	return found
+}
+
+// proxyTargetsOf returns the targets that may supply a feed.
+func (r *reader) proxyTargetsOf(ctx context.Context, f feed, p Span) (found proxyTargets) {
+	byNamespace := r.Store.JobsWith(f.requests())
+	namespaces := slices.DeleteFunc(r.reporters(f.namespace, f.requests()), func(namespace string) bool { return len(byNamespace[namespace]) == 0 })
+	var jobs []string
+	for _, namespace := range namespaces {
+		jobs = append(jobs, byNamespace[namespace]...)
+	}
+	if len(jobs) == 0 {
+		return found
+	}
+	ms := model.Matchers{model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(targets.JobLabel, jobs...)}
+	isOther := func(t coverage.Target) bool { return !r.Store.HasServed(t, model.Equal(model.NameLabel, f.requests())) }
+	found.silent = r.silentTargets(ctx, ms, p)
+	maps.DeleteFunc(found.silent, func(t coverage.Target, _ string) bool { return isOther(t) })
+	if len(found.silent) > 0 {
+		found.working = slices.DeleteFunc(r.workingTargets(ctx, ms, p, found.silent), isOther)
+	}
+	return found
+}
+
+// counters has the jobs and pods of a proxy that have counted requests, by the name of the backend.
+type counters map[string][]podJob
+
+// countersOf returns the counters of a feed in the last [outageReach], for a workload or for all if w is nil.
+func (r *reader) countersOf(ctx context.Context, f feed, w *apiv1.Workload, p Span) counters {
+	by := []string{f.ownerLabel, targets.JobLabel, model.PodLabel}
+	text := aggregation("group", by, over("present_over_time", f.selector(w, f.endpoints), f.requests(), outageReach))
+	found := counters{}
+	r.withoutLacks(func() {
+		for _, series := range r.queryFeed(ctx, f, text, p, 1) {
+			l := series.Metric
+			found[l.Get(f.ownerLabel)] = append(found[l.Get(f.ownerLabel)], podJob{l.Get(model.PodLabel), l.Get(targets.JobLabel)})
+		}
+	})
+	return found
+}
+
+// of returns the counters of one workload.
+func (all counters) of(f feed, w *apiv1.Workload) (own []podJob) {
+	if f.ownerPattern(w) == "" {
+		return nil
+	}
+	isOwn := model.Matching(f.ownerLabel, f.ownerPattern(w)).Matches
+	for backend, pods := range all {
+		if isOwn(backend) {
+			own = append(own, pods...)
+		}
+	}
+	return own
+}
+
+// judgeProxy reports whether a proxy is silent for the workload that has some counters. New pods may have replaced those.
+func (r *reader) judgeProxy(f feed, proxy proxyTargets, own []podJob) (_ silentSource, isSilent bool) {
+	isOfOwnJob := func(t coverage.Target) bool {
+		return slices.ContainsFunc(own, func(counter podJob) bool { return counter.job == t.Job })
+	}
+	source := silentSource{
+		isProxy: true, isTotal: !slices.ContainsFunc(proxy.working, isOfOwnJob),
+		supplies: func(other feed) bool { return other.isOfCallers() && other.proxy == f.proxy },
+	}
+	var states []string
+	for t, state := range proxy.silent {
+		if isOfOwnJob(t) && (source.isTotal || r.isReady(t)) {
+			states = append(states, state)
+		}
+	}
+	if len(states) == 0 {
+		return source, false
+	}
+	source.hasLoad = true
+	source.why = "a target of " + f.proxy + " " + slices.Min(states)
+	return source, true
+}
+
+// lacksReporter reports whether a proxy or a collector has had series in the last [outageReach] that no known target serves. A new
+// aggregator knows nothing else of a source whose agent is down.
+func (r *reader) lacksReporter(ctx context.Context, namespace string, p Span) bool {
+	var names, namespaces []string
+	for _, c := range conventions {
+		if metric := c.requests(); (c.isIngress() || c.mayBeRelayed) && !r.mayReport(namespace, metric) {
+			names = append(names, metric)
+			namespaces = append(namespaces, r.reporters(namespace, metric)...)
+		}
+	}
+	if len(names) == 0 {
+		return false
+	}
+	ms := model.Matchers{model.AnyOf(model.NameLabel, names...), model.AnyOf(model.NamespaceLabel, namespaces...)}
+	found, _, err := r.Store.Metrics(ctx, ms, Span{From: p.To - outageReach, To: p.To})
+	return len(found) > 0 || err != nil
+}

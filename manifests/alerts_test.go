@@ -13,6 +13,9 @@ func TestAlertValues_Slow(t *testing.T) {
 		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']":     {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},
 		"alertmanagers: ['http://a:9093'], alertmanagerSilences: true": {"--alertmanager-silences"},
 		"prometheusRules: true, trustedNamespaces: [a, b]":             {"--alert-prometheus-rules", "--alert-trusted-namespaces=a,b"},
+		"prometheusRules: true, ruleSelector: {matchLabels: {a: b}, matchExpressions: [{key: c, operator: NotIn, values: [d, e]}, {key: f, operator: DoesNotExist}]}": {
+			"--alert-rule-selector=a=b,c notin (d,e),!f",
+		},
 		"enabled: true, builtin: false, disabled: [A, B], labels: {cluster: prod}, externalURL: 'https://r.example'": {
 			"--alert-builtin=false", "--alert-disable=A,B", "--alert-labels=cluster=prod", "--external-url=https://r.example",
 		},

@@ -116,10 +116,11 @@ func TestExternalMetricsOverwritten_Slow(t *testing.T) {
 
 func TestExternalMetricsFlags_Slow(t *testing.T) {
 	t.Parallel()
-	all := rendered(t, "{externalMetrics: {enabled: true}, customMetrics: {window: 5m}}")
+	all := rendered(t, "{externalMetrics: {enabled: true}, customMetrics: {window: 5m, listNames: false}}")
 	args := text(t, all[aggregators])
 	for flag, want := range map[string]bool{
 		"--external-metrics": true, "--custom-metrics-window=5m": true, "--scrape": true, "--custom-metrics": false,
+		"--custom-metrics-list-names=false": true,
 	} {
 		if passed := strings.Contains(args, "- "+flag+"\n"); passed != want {
 			t.Errorf("%s is passed to aggregators: %t", flag, passed)

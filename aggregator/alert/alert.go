@@ -115,8 +115,8 @@ const (
 	NeedsSource
 	// NeedsWatch means that the rule lacks only kinds that are not watched.
 	NeedsWatch
-	// NeedsSeries means that only other teams have had the rule's series so far. They may be counters that its own
-	// targets have yet to report, and the rule is evaluated as soon as they do.
+	// NeedsSeries means that the rule's targets have not reported its series so far, although other teams may have them.
+	// The rule works as soon as they do.
 	NeedsSeries
 )
 

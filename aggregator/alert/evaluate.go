@@ -307,6 +307,7 @@ func (m *Manager) finish(j job, err error) {
 	if err == nil {
 		probes := j.needs.unexplainedProbes(m.env.Evaluator.Scraped(), j.group.Namespace)
 		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(probes))
+		j.noteAwaited()
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()

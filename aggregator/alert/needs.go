@@ -79,6 +79,8 @@ type needs struct {
 	hidden        []probe
 	machines      int
 	whyUnsupplied map[string]string
+	// awaited is the result of the last [needs.await].
+	awaited awaited
 
 	err error
 }
@@ -220,10 +222,7 @@ func (n *needs) machineSelectors(c Catalogue) (count int) {
 
 // lacks returns what the rule needs and cannot get at present. hidden is like that field.
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidden []probe) (all []promql.Lack) {
-	names := recording.Inputs{Unknown: n.unknown, Scrapable: n.scrapable}
-	for _, name := range names.Missing(c.Scraped() != nil) {
-		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
-	}
+	all = n.unknownLacks(c.Scraped(), scope.Namespace)
 	all = append(all, n.exporterLacks(c.Scraped())...)
 	for _, text := range n.ofOwnMetrics {
 		if ctx.Err() != nil {
@@ -260,5 +259,6 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	if n.unreachable.Decisive {
 		return n.unreachable.Lacks
 	}
+	n.await(ctx, c, scope)
 	return nil
 }

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,7 +14,25 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-const whyNoExporter = "Rollcall does not have this metric; scrape node_exporter for it, in one of alerts.trustedNamespaces"
+// unknownLacks returns the metrics that Rollcall lacks, and that no target may supply as the rule selects them. scraped may be nil.
+func (n *needs) unknownLacks(scraped promql.Scraped, namespace string) (all []promql.Lack) {
+	names := recording.Inputs{Unknown: n.unknown, Scrapable: n.scrapable}
+	for _, name := range names.Missing(scraped != nil) {
+		var why string
+		for _, ms := range n.stored {
+			if why == "" && ms.Required(model.NameLabel) == name {
+				why = promql.WhyUnsupplied(scraped, ms, visibleTo(namespace))
+			}
+		}
+		all = append(all, promql.Lack{Name: name, Why: cmp.Or(why, promql.WhyUnknown)})
+	}
+	return all
+}
+
+// visibleTo returns a function that reports whether the rules of a namespace may know the jobs of another.
+func visibleTo(namespace string) func(string) bool {
+	return func(other string) bool { return namespace == "" || other == namespace }
+}
 
 // exporterLacks returns the rule's selectors that need a target with the job of node_exporter, unless there is such a target.
 // Like an unknown metric, they stop a rule in any position. scraped may be nil.
@@ -25,7 +44,7 @@ func (n *needs) exporterLacks(scraped promql.Scraped) (all []promql.Lack) {
 		if !needsExporterJob(ms) {
 			continue
 		}
-		lack := promql.Lack{Name: ms.Only(targets.JobLabel).Selector(ms.Required(model.NameLabel)), Why: whyNoExporter}
+		lack := promql.Lack{Name: ms.Only(targets.JobLabel).Selector(ms.Required(model.NameLabel)), Why: promql.WhyNoExporter}
 		if !slices.Contains(all, lack) {
 			all = append(all, lack)
 		}
@@ -63,19 +82,13 @@ func (n *needs) unsupplied(scraped promql.Scraped, namespace string) map[string]
 		switch {
 		case n.needsNative(scraped, ms, namespace):
 			reasons[ms.Selector("")] = promql.WhyNative
-		case n.needsExporter(scraped, ms):
-			reasons[ms.Selector("")] = whyNoExporter
+		case promql.NeedsExporter(scraped, ms) && !n.absence: // A rule about absent series works without the metric.
+			reasons[ms.Selector("")] = promql.WhyNoExporter
+		case slices.Contains(n.scrapable, ms.Required(model.NameLabel)):
+			reasons[ms.Selector("")] = promql.WhyUnsupplied(scraped, ms, visibleTo(namespace))
 		}
 	}
 	return reasons
-}
-
-// needsExporter reports whether a selector needs a metric of node_exporter, and no target is one. A rule about absent series
-// works without the metric.
-func (n *needs) needsExporter(scraped promql.Scraped, ms model.Matchers) bool {
-	name := ms.Required(model.NameLabel)
-	isOfExporter := targets.IsCollectorMetric(name) && ms.Match(targets.JobLabel, targets.NodeExporter) && catalog.MayBeScraped(ms)
-	return isOfExporter && !n.absence && !scraped.HasExporter()
 }
 
 // needsNative reports whether a selector of the rule needs a native histogram. The buckets of another tenant do not count,

@@ -64,6 +64,10 @@ type Scraped interface {
 	Has(namespace, metric string) bool
 	// HasFrom reports whether an accepted target has had a metric. A trusted target may have series of any namespace.
 	HasFrom(metric string, accepts func(namespace string, trusted bool) bool) bool
+	// JobsWith returns the sorted jobs that have served a metric, by namespace.
+	JobsWith(metric string) map[string][]string
+	// HasStateMetrics reports whether a trusted target has been a kube-state-metrics with families that Rollcall lacks.
+	HasStateMetrics() bool
 	// HasJob reports whether a target has had [targets.NodeExporter], or one of [targets.BuiltinJobs].
 	HasJob(job string) bool
 	// HasExporter reports whether a trusted target has been a node_exporter, with any job.

@@ -35,6 +35,7 @@ var othersFlags = map[string][]string{
 	"node_exporter": {"collector"},
 	"kube-state-metrics": {
 		"custom-resource-state-config", "custom-resource-state-config-file", "custom-resource-state-only", "metric-labels-allowlist",
+		"metric-allowlist", "metric-annotations-allowlist", "resources",
 	},
 	"docker": {"build-arg", "platform"},
 	"helm": {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	apps "k8s.io/api/apps/v1"
 	autoscaling "k8s.io/api/autoscaling/v2"
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,7 +23,15 @@ import (
 // autoscale adds or replaces an autoscaler in the namespace shop. metric is an element of its metrics, in YAML.
 func (c *churn) autoscale(name string, replicas int32, metric string) {
 	c.t.Helper()
+	c.autoscaleIn("shop", name, replicas, metric)
+}
+
+// autoscaleIn is like [churn.autoscale] for any namespace. The autoscaler scales the StatefulSet of its own name.
+func (c *churn) autoscaleIn(namespace, name string, replicas int32, metric string) {
+	c.t.Helper()
 	a := &autoscaling.HorizontalPodAutoscaler{ObjectMeta: c.oldInShop(name)}
+	a.Namespace = namespace
+	a.Spec.ScaleTargetRef = autoscaling.CrossVersionObjectReference{Kind: "StatefulSet", Name: name}
 	a.Spec.MaxReplicas = 20
 	a.Status.CurrentReplicas = replicas
 	if err := yaml.UnmarshalStrict([]byte("["+metric+"]"), &a.Spec.Metrics); err != nil {
@@ -224,6 +233,13 @@ func TestMissingDataDoesNotBlockScalingUp(t *testing.T) {
 		c.wantCustom("shop/jobs.batch/import/backlog", "Job 7")
 		c.autoscale("latency", 1, `{external: {metric: {name: "latency:p50"}, target: {type: Value, value: 1m}}}`)
 		c.wantCustom("shop/latency:p50", "error: .* web-1 is down.*")
+
+		second.serves(func(age time.Duration) string { return worker(age) + "queue_length{queue=\"idle\"} NaN\nload 0.0004\n" })
+		c.autoscale("pods", 2, `{pods: {metric: {name: queue_length}, target: {type: AverageValue, averageValue: 5}}}`)
+		c.wait(2 * time.Minute)
+		c.wantCustom("shop/pods/app=web/queue_length", "web-0=7 web-1=7")
+		c.wantCustom("shop/pods/web-1/queue_length", "error: .* one of its series is NaN .*")
+		c.wantCustom("shop/pods/web-1/load", "Pod 400u")
 	})
 }
 
@@ -239,13 +255,24 @@ func TestUnreadyBrokerIsMissingFromAQueue(t *testing.T) {
 			c.wantCustom("shop/queue_length", "error: .* web-1 .*")
 		}
 		c.wantCustom("shop/http_requests", "2")
+
+		c.undeploy(second)
+		c.create(&apps.StatefulSet{ObjectMeta: c.oldInShop("web"), Spec: apps.StatefulSetSpec{Replicas: new(int32(2))}})
+		const queue = `{external: {metric: {name: queue_length}, target: {type: AverageValue, averageValue: 50}}}`
+		c.autoscaleIn("bank", "web", 2, queue)
+		c.wait(20 * time.Minute)
+		c.wantCustom("shop/queue_length", "error: .* the pod web-1 of the StatefulSet web does not run")
+		c.wantCustom("shop/queue_length pod=web-0", "7")
+		c.autoscale("web", 2, queue)
+		c.wantCustom("shop/queue_length", "7")
 	})
 }
 
 func TestOwnTargetsDoNotHideSharedSeries(t *testing.T) {
 	t.Parallel()
 	withShares(t, func(c *churn, _ *application) {
-		c.deployWorker("node-1", "shop", "queue-0").serves(fixed(`aws_depth{queue="mine"} 1` + "\n"))
+		own := c.deployWorker("node-1", "shop", "queue-0")
+		own.serves(fixed(`aws_depth{queue="mine"} 1` + "\n"))
 		c.advance(400)
 		c.wantCustom("shop/aws_depth", "1")
 		c.wantCustom("shop/aws_depth queue=orders", "5")
@@ -259,6 +286,15 @@ func TestOwnTargetsDoNotHideSharedSeries(t *testing.T) {
 				c.undeploy(unrelated)
 			}
 		}
+
+		own.serves(fixed(`aws_depth{queue="mail"} 900` + "\n"))
+		c.wait(time.Minute)
+		c.undeploy(own)
+		c.restartAggregators()
+		c.wait(20 * time.Minute)
+		c.wantCustom("shop/aws_depth queue=mail", "error: .* own series have ended .*")
+		c.wantCustom("shop/aws_depth queue=mail,namespace=platform", "2")
+		c.wantCustom("shop/aws_depth queue=orders", "5")
 	})
 }
 

@@ -79,7 +79,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 			scalers := autoscalers.New(client.AutoscalingV2().HorizontalPodAutoscalers(""), env.Recorder, watches, env.Log)
 			cfg := custommetrics.Config{
 				Window: custommetrics.DefaultWindow, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets, Discovery: found, Pods: running,
-				Autoscalers: scalers, Log: env.Log,
+				Objects: env.Recorder, Autoscalers: scalers, Log: env.Log,
 			}
 			a.custom = custommetrics.New(cfg)
 			a.polled = custommetrics.New(cfg)

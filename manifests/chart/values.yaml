@@ -313,9 +313,12 @@ customMetrics: &customMetrics
   # Serve custom.metrics.k8s.io. This turns on scraping and opens metricsApi.port. It does not
   # register metrics.k8s.io.
   enabled: false
-  # The period over which the rate of a counter is computed, from 30s to 10m. It should hold
-  # four scrapes. It also applies to externalMetrics.
+  # The period over which the rate of a counter is computed, from 30s to 10m. It is widened
+  # to hold two scrapes. It also applies to externalMetrics.
   window: 2m
+  # List the names of all teams' metrics in the API's discovery, which any authenticated user may read.
+  # Unlisted metrics work too. It also applies to externalMetrics.
+  listNames: true
   apiService:
     # Register the APIServices of v1beta2 and v1beta1. With false, aggregators serve the API, but the
     # API server keeps using its current provider.
@@ -437,6 +440,9 @@ alerts: &alerts
   rulesConfigMap: ""
   # Load the rules of PrometheusRule objects. Aggregators may then list and watch them in all namespaces.
   prometheusRules: false
+  # Load only the PrometheusRule objects with these labels. It has matchLabels and matchExpressions, like the
+  # ruleSelector of the Prometheus operator.
+  ruleSelector: {}
   # The namespaces whose PrometheusRule objects, ServiceMonitors and PodMonitors see the whole cluster.
   # Others see only their namespace. With scrape.enabled, this applies even if alerts are off.
   trustedNamespaces: []

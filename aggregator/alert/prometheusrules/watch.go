@@ -26,11 +26,18 @@ import (
 // pageSize is the number of objects in one list request. It is small, because one may have a megabyte.
 const pageSize = 20
 
-// Watch keeps the loader's objects current until ctx ends. It passes on those of the served and the
-// trusted namespaces. If served is empty, all are served. Their silences go to index, which may be nil.
-func Watch(ctx context.Context, client dynamic.Interface, served []string, into *rule.Loader, index *silence.Index, metrics *watcher.Metrics, log *slog.Logger) {
+// A Selection limits the objects that are loaded. The zero Selection has all.
+type Selection struct {
+	// Namespaces, unless it is empty, lists the served namespaces. The trusted ones are always included.
+	Namespaces []string
+	// Labels is a label selector. The API server applies it, and reports an object that no longer matches as deleted.
+	Labels string
+}
+
+// Watch keeps the loader's objects current until ctx ends. Their silences go to index, which may be nil.
+func Watch(ctx context.Context, client dynamic.Interface, selected Selection, into *rule.Loader, index *silence.Index, metrics *watcher.Metrics, log *slog.Logger) {
 	resource := schema.GroupVersionResource{Group: "monitoring.coreos.com", Version: "v1", Resource: "prometheusrules"}
-	s := store{loader: into, served: served}
+	s := store{loader: into, served: selected.Namespaces}
 	w := watcher.New(resource.Resource, func() string { return "changes to their rules are not loaded" }, log, metrics)
 	feed := silences.NewFeed(index, state.KindPrometheusRule, s.counts)
 	w.Notify(func(failed *watcher.Failure) {
@@ -38,7 +45,7 @@ func Watch(ctx context.Context, client dynamic.Interface, served []string, into 
 		s.report(failed)
 	})
 	watcher.Run(ctx, w, watcher.Source[*unstructured.UnstructuredList]{
-		Client: client.Resource(resource), PageSize: pageSize, Optional: true,
+		Client: client.Resource(resource), Labels: selected.Labels, PageSize: pageSize, Optional: true,
 		Check: func(page *unstructured.UnstructuredList, _ bool, err error) error {
 			if err == nil && page.GetResourceVersion() == "" { // An empty list would resolve all alerts.
 				return errors.New("the list is not the API server's: it has no resource version")

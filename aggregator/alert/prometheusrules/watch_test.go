@@ -39,6 +39,8 @@ type server struct {
 	requests int
 }
 
+const labelSelector = "ruler!=thanos"
+
 func (s *server) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,6 +51,8 @@ func (s *server) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case r.URL.Path != "/apis/monitoring.coreos.com/v1/prometheusrules":
 		return nil, fmt.Errorf("unexpected path %s", r.URL.Path)
+	case r.URL.Query().Get("labelSelector") != labelSelector:
+		return nil, fmt.Errorf("unexpected query %s", r.URL.RawQuery)
 	case s.status != http.StatusOK:
 		return respond(s.status, "text/plain", strings.NewReader(http.StatusText(s.status)))
 	case r.URL.Query().Has("watch"):
@@ -100,7 +104,8 @@ func TestWatch(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&logged, nil))
 		loader := rule.NewLoader(rule.Config{Objects: true, TrustedNamespaces: []string{"ops"}}, log)
 		index := silence.NewIndex(nil)
-		go prometheusrules.Watch(t.Context(), client, []string{"shop"}, loader, index, watcher.NewMetrics(prometheus.NewRegistry()), log)
+		selection := prometheusrules.Selection{Namespaces: []string{"shop"}, Labels: labelSelector}
+		go prometheusrules.Watch(t.Context(), client, selection, loader, index, watcher.NewMetrics(prometheus.NewRegistry()), log)
 		expect := func(when, origins, failure string, complete bool) {
 			t.Helper()
 			var got []string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -36,6 +37,9 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 	} else if r.selected == nil && needsNewPods(found, all) {
 		r.addUnscrapedSuppliers(found, all)
 	}
+	if r.selected == nil && found.window == 0 {
+		r.addMissingReplicas(found)
+	}
 	var young []target
 	for _, t := range r.withoutUnselected(all) {
 		switch {
@@ -46,9 +50,22 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "was down at the start of the window"))
 		case t.age < found.window:
 			young = append(young, t)
+		case r.lacksRate(t, found):
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "has too few scrapes in the window of the rate"))
 		}
 	}
 	return r.correctYoungTargets(ctx, found, young)
+}
+
+// lacksRate reports whether a sum may lack a target, because a rate needs two samples. A rule is evaluated at its own times.
+func (r *request) lacksRate(t target, found *reading) bool {
+	if found.rateWindow == 0 {
+		return false
+	}
+	if r.isRecorded(found.candidate) {
+		return 2*t.interval.Round(time.Second) > found.rateWindow
+	}
+	return t.inWindow < 2
 }
 
 // needsNewPods reports whether the value of an object lacks the pods that have no rate yet. A quantile or a ratio of the older
@@ -85,7 +102,7 @@ func (r *request) isInService(t target, found *reading) bool {
 }
 
 // holdsState reports whether a pod has a share of a sum even while it is not ready, as a broker has of a queue's length.
-// A pending pod does not count: if it cannot be scheduled, it would keep its own autoscaler from scaling down.
+// See [request.addMissingReplicas] for the pods that do not run.
 func holdsState(pod *pods.Pod, found *reading) bool { return pod.Stateful && found.window == 0 }
 
 // isDown reports whether Kubernetes reports a node as down.

@@ -7,6 +7,7 @@
 //	request.go    find its objects
 //	names.go      find the series that its metric may stand for
 //	shares.go     add the series that other namespaces share
+//	fallback.go   refuse those while the namespace's own series are only missing
 //	workloads.go  find the targets that supply the series
 //	declared.go   choose between a rate and a value
 //	duplicates.go find the pods that are scraped twice
@@ -14,6 +15,7 @@
 //	gaps.go       find the sums that may be too low or outdated
 //	health.go     read the recent scrapes of the targets
 //	check.go      find the targets that fail or are new, which PromQL does not count as missing data
+//	replicas.go   find the pods that a StatefulSet lacks
 //	young.go      correct the rates of new targets and containers
 //	explain.go    describe why there is no value
 //	exported.go   find series whose labels were renamed

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/spelling"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -25,7 +26,12 @@ func (r *request) explain(ctx context.Context, found *reading) error {
 		return query.Errorf(query.Incomplete, "%s is unknown, because %s", r.metric, g.why)
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.sums)) {
-		if r.selected == nil || r.isSelected(name) {
+		switch {
+		case r.selected != nil && !r.isSelected(name):
+		case found.hadNaN[name]:
+			const text = "%s is unknown, because one of its series is NaN for the %s %s; the others may only scale up, so select them by their labels"
+			return query.Errorf(query.Incomplete, text, r.metric, r.label, name)
+		default:
 			return query.Errorf(query.NotFound, "%s is %v for the %s %s, which an autoscaler cannot use", r.metric, found.sums[name], r.label, name)
 		}
 	}
@@ -99,7 +105,10 @@ func (r *request) describeUnmatched(found *reading) string {
 	}
 	text := "there is no series " + ms.Selector(found.metric)
 	if found.isRate {
-		text += fmt.Sprintf(" with two samples in the last %v", prommodel.Duration(r.Window))
+		text += fmt.Sprintf(" with two samples in the last %v", prommodel.Duration(found.rateWindow))
+	}
+	if len(ms.Only(reach.ExportedNamespace)) > len(r.series.Only(reach.ExportedNamespace)) {
+		text += "; shared series count only if their own label namespace names yours, or if the metric's selector has " + reach.ExportedNamespace
 	}
 	return text
 }

@@ -1,10 +1,13 @@
 package custommetrics
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -88,4 +91,21 @@ func isAdditive(expr parser.Expr) bool {
 func isZero(expr parser.Expr) bool {
 	number, ok := expr.(*parser.NumberLiteral)
 	return ok && number.Val == 0
+}
+
+// shortestRateWindow returns the shortest window in which some expressions need two samples, or 0 if there is none.
+func shortestRateWindow(all []recording.Input) (shortest time.Duration) {
+	for _, in := range all {
+		parser.Inspect(in.Expr, func(node parser.Node, _ []parser.Node) error {
+			call, isCall := node.(*parser.Call)
+			if !isCall || !slices.Contains([]string{"rate", "irate", "increase"}, call.Func.Name) {
+				return nil
+			}
+			if m, ok := call.Args[0].(*parser.MatrixSelector); ok {
+				shortest = min(m.Range, cmp.Or(shortest, m.Range))
+			}
+			return nil
+		})
+	}
+	return shortest
 }

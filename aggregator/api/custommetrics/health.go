@@ -32,7 +32,11 @@ type target struct {
 	// age is the time since the target first responded, if that is short. scrapes counts those since then.
 	age     time.Duration
 	scrapes int
-	// hasOlderTarget is set if any target of its workload was scraped before the window, and has responded in it.
+	// interval is 0 before the second scrape.
+	interval time.Duration
+	// inWindow counts the scrapes that have succeeded within the window.
+	inWindow int
+	// hasOlderTarget is set if a target of its workload was scraped before the window, and has responded in it until this one began.
 	hasOlderTarget bool
 }
 
@@ -45,32 +49,36 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	}
 	defer result.Close()
 	ago := func(d time.Duration) int64 { return r.time.Add(-d).UnixMilli() }
-	hasOlderTarget := map[routing.Workload]bool{}
+	olderUntil := map[routing.Workload]int64{} // in Unix milliseconds
 	for _, series := range result.Value.(engine.Matrix) {
 		ups := scrapes(series.Floats).withoutStart(ago(length))
 		workload := routing.WorkloadOf(series.Metric)
 		if ups[0].T <= ago(window) && slices.ContainsFunc(ups.after(ago(window)), hasSucceeded) {
-			hasOlderTarget[workload] = true
+			olderUntil[workload] = max(olderUntil[workload], ups.next())
 		}
 		ups = r.ofCurrentPod(series.Metric, ups).withoutStart(ago(length))
 		if len(ups) == 0 {
 			continue
 		}
 		last := ups[len(ups)-1]
-		if hasEnded := len(ups) > 1 && last.T+ups.interval() < ago(targets.MaxTimeout); hasEnded {
+		if hasEnded := len(ups) > 1 && ups.next() < ago(targets.MaxTimeout); hasEnded {
 			continue
 		}
 		t := target{Workload: workload, pod: series.Metric.Get(model.PodLabel), labels: series.Metric, isUp: hasSucceeded(last)}
 		t.age = r.time.Sub(time.UnixMilli(ups[0].T))
 		t.scrapes = len(ups)
+		if len(ups) > 1 {
+			t.interval = time.Duration(ups.interval()) * time.Millisecond
+		}
 		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
 		if inWindow := ups.after(ago(window)); len(inWindow) > 0 {
 			t.beganDown = !hasSucceeded(inWindow[0])
+			t.inWindow = len(slices.DeleteFunc(slices.Clone(inWindow), func(p engine.FPoint) bool { return !hasSucceeded(p) }))
 		}
 		all = append(all, t)
 	}
 	for i := range all {
-		all[i].hasOlderTarget = hasOlderTarget[all[i].Workload]
+		all[i].hasOlderTarget = olderUntil[all[i].Workload] >= ago(all[i].age)
 	}
 	return all, nil
 }
@@ -94,8 +102,14 @@ type scrapes []engine.FPoint
 
 func hasSucceeded(p engine.FPoint) bool { return p.F == 1 }
 
-// interval needs two scrapes.
-func (all scrapes) interval() int64 { return all[1].T - all[0].T }
+// interval needs two scrapes. An agent that starts scrapes at once, so one distance may be shorter.
+func (all scrapes) interval() int64 {
+	last := len(all) - 1
+	return max(all[1].T-all[0].T, all[last].T-all[last-1].T)
+}
+
+// next returns the time at which the next scrape is due. It needs two scrapes.
+func (all scrapes) next() int64 { return all[len(all)-1].T + all.interval() }
 
 func (all scrapes) after(t int64) scrapes {
 	for len(all) > 0 && all[0].T <= t {

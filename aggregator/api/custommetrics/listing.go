@@ -17,6 +17,8 @@ const maxListed, listingLifetime = 2000, time.Minute
 // A listing caches the names of all namespaces' metrics. It is safe for concurrent use.
 type listing struct {
 	evaluator *promql.Evaluator
+	// isPrivate is [Config.HidesNames].
+	isPrivate bool
 
 	mu    sync.Mutex
 	made  time.Time
@@ -33,6 +35,9 @@ func (l *listing) update() {
 	l.made = time.Now()
 	metrics := metricsIn(l.evaluator.Recordings(), l.evaluator.Scraped(), func(string) bool { return true })
 	names := namesOf(metrics)
+	if l.isPrivate {
+		names = namesOf(containerMetrics())
+	}
 	l.names = names[:min(len(names), maxListed)]
 	l.capitalized = map[string][]string{}
 	for _, metric := range metrics {

@@ -133,13 +133,18 @@ func (r *request) isRecorded(m candidate) bool { return len(r.rules.Matching(m.m
 // metricsIn returns the sorted metrics of containers, of some rules, and of some namespaces' targets.
 func metricsIn(rules *recording.Set, scraped promql.Scraped, visible func(namespace string) bool) []string {
 	metrics := slices.AppendSeq(rules.Names(), maps.Keys(scraped.Metrics(visible)))
-	for metric := range ownMetrics() {
-		if isOfContainers(metric) {
-			metrics = append(metrics, metric)
-		}
-	}
+	metrics = append(metrics, containerMetrics()...)
 	slices.Sort(metrics)
 	return slices.Compact(metrics)
+}
+
+func containerMetrics() (all []string) {
+	for metric := range ownMetrics() {
+		if isOfContainers(metric) {
+			all = append(all, metric)
+		}
+	}
+	return all
 }
 
 // namesOf returns the sorted names in the API of some metrics.

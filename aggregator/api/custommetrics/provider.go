@@ -25,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -46,12 +47,15 @@ type Discovery interface {
 // Autoscalers has the autoscalers. *autoscalers.Store implements it.
 type Autoscalers interface {
 	CannotScaleDown(namespace string, metric autoscalers.Metric, value float64) bool
+	ScaleOnly(namespace string, metric autoscalers.Metric, workload state.Owner) bool
 }
 
 // A Config holds the settings and the collaborators of a [Provider].
 type Config struct {
-	// Window is that of the rates.
+	// Window is the shortest window of a rate.
 	Window time.Duration
+	// HidesNames limits discovery to the metrics of containers. Any authenticated user may read it.
+	HidesNames bool
 	// Namespaces, unless it is empty, lists the only ones that are served.
 	Namespaces []string
 	// Evaluator must have scraped series, and may read all namespaces.
@@ -60,6 +64,7 @@ type Config struct {
 	Targets     missed.TargetHistory
 	Discovery   Discovery
 	Pods        Pods
+	Objects     autoscalers.Workloads
 	Autoscalers Autoscalers
 	Log         *slog.Logger
 }
@@ -72,11 +77,12 @@ type Provider struct {
 	subscriptions subscriptions
 	listing       *listing
 	hints         *hints
+	ownSeries     *ownSeries
 }
 
 // New returns a provider. Until [Provider.Run] is called, each request queries the nodes.
 func New(cfg Config) *Provider {
-	return &Provider{cfg: cfg, listing: &listing{evaluator: cfg.Evaluator}, hints: newHints()}
+	return &Provider{cfg: cfg, listing: &listing{evaluator: cfg.Evaluator, isPrivate: cfg.HidesNames}, hints: newHints(), ownSeries: newOwnSeries()}
 }
 
 // Run evaluates the metrics that are polled once in each slot, until ctx ends. They share their requests to the nodes.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +32,8 @@ type reading struct {
 	isAdditive bool
 	// window is the time whose samples count. It is 0 for a gauge.
 	window time.Duration
+	// rateWindow is the window of its own rate, or else of the rates in its recording rules. It is 0 if there is no rate.
+	rateWindow time.Duration
 	// inputs select the scraped series that the sums are derived from.
 	inputs []model.Matchers
 	// workloads supply those series. With hasOwnWorkloads, their targets belong to the objects themselves.
@@ -40,7 +44,9 @@ type reading struct {
 	isLocal bool
 
 	// sums is indexed by the name of the object.
-	sums    map[string]float64
+	sums map[string]float64
+	// hadNaN has the objects whose sums lack the series that are NaN.
+	hadNaN  map[string]bool
 	gaps    []gap
 	targets []target
 }
@@ -54,6 +60,11 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		candidates = candidatesOf(r.metric)
 	}
 	for _, m := range r.withShared(candidates) {
+		if m.isShared {
+			if err := r.checkFallback(ctx, m); err != nil {
+				return nil, err
+			}
+		}
 		found, err := r.plan(ctx, m)
 		if err != nil {
 			return nil, err
@@ -75,6 +86,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 		}
 		hasFailingTarget := found.hasOwnWorkloads && r.firstGap(found) != nil && len(r.knownSuppliers(found)) > 0
 		if len(found.sums) > 0 || lacksSamples || hasFailingTarget {
+			r.noteOwnSeries(found)
 			return found, nil
 		}
 		first = cmp.Or(first, found)
@@ -91,7 +103,7 @@ func (r *request) read(ctx context.Context) (first *reading, _ error) {
 
 // plan returns an empty reading of a candidate, or nil if the type of its metric rules it out. It sends no request.
 func (r *request) plan(ctx context.Context, m candidate) (*reading, error) {
-	found := &reading{candidate: m}
+	found := &reading{candidate: m, hadNaN: map[string]bool{}}
 	if err := r.findWorkloads(ctx, found); err != nil {
 		return nil, err
 	}
@@ -103,7 +115,8 @@ func (r *request) plan(ctx context.Context, m candidate) (*reading, error) {
 	found.isRate = isRate
 	found.isCataloged = isCataloged
 	if isRate {
-		found.window = min(found.window+r.Window, MaxWindow)
+		found.rateWindow = r.windowFor(found.workloads)
+		found.window = min(found.window+found.rateWindow, MaxWindow)
 	}
 	if isRate && r.isRecorded(m) {
 		found.isAdditive = false // A missing series looks like a reset.
@@ -111,6 +124,17 @@ func (r *request) plan(ctx context.Context, m candidate) (*reading, error) {
 	}
 	found.duplicates = r.duplicatesIn(found.workloads)
 	return found, err
+}
+
+// windowFor returns the window of a rate. It is [Config.Window], unless that may lack two scrapes of a target in some workloads.
+func (r *request) windowFor(workloads workloadSet) time.Duration {
+	window := r.Window
+	for _, all := range r.podsOf(workloads) {
+		for _, t := range all {
+			window = max(window, 2*t.Interval+t.Timeout)
+		}
+	}
+	return min(window, MaxWindow)
 }
 
 // checkRecordedCounter refuses a rule that sums the counters of several pods. Its rate jumps whenever one of them ends. Released
@@ -177,13 +201,26 @@ func (r *request) matchersFor(m candidate) model.Matchers {
 // operand returns the expression that gives each series of a reading its value.
 func (r *request) operand(found *reading, ms model.Matchers) string {
 	if found.isRate {
-		return fmt.Sprintf("rate(%s[%v])", ms.Selector(""), prommodel.Duration(r.Window))
+		return fmt.Sprintf("rate(%s[%v])", ms.Selector(""), prommodel.Duration(found.rateWindow))
 	}
 	return ms.Selector("")
 }
 
-// sum returns the sum of an expression for each object.
+// sum returns the sum of an expression for each object. It leaves out the series that are NaN, unless an object has no others.
 func (r *request) sum(ctx context.Context, found *reading, operand string) (map[string]float64, []gap, error) {
+	sums, gaps, err := r.sumOfAll(ctx, found, operand)
+	if !slices.ContainsFunc(slices.Collect(maps.Values(sums)), math.IsNaN) {
+		return sums, gaps, err
+	}
+	numbers, gaps, err := r.sumOfAll(ctx, found, "("+operand+") >= -Inf")
+	for object, sum := range numbers {
+		found.hadNaN[object] = found.hadNaN[object] || math.IsNaN(sums[object])
+		sums[object] = sum
+	}
+	return sums, gaps, err
+}
+
+func (r *request) sumOfAll(ctx context.Context, found *reading, operand string) (map[string]float64, []gap, error) {
 	var grouping []string
 	for _, label := range found.duplicates.grouping(r.label) {
 		grouping = append(grouping, strconv.Quote(label))

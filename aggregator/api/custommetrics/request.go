@@ -18,9 +18,10 @@ const maxListedPods = 200
 type request struct {
 	Config
 	*subject
-	listing *listing
-	hints   *hints
-	time    time.Time
+	listing   *listing
+	hints     *hints
+	ownSeries *ownSeries
+	time      time.Time
 	// objects are the matchers of the namespace and the label.
 	objects model.Matchers
 	// selected has the pods, sorted by name. It is nil for other objects.
@@ -31,7 +32,7 @@ type request struct {
 
 // evaluate queries the nodes.
 func (p *Provider) evaluate(ctx context.Context, s *subject) *result {
-	r := &request{Config: p.cfg, subject: s, listing: p.listing, hints: p.hints, time: time.Now()}
+	r := &request{Config: p.cfg, subject: s, listing: p.listing, hints: p.hints, ownSeries: p.ownSeries, time: time.Now()}
 	r.rules = r.Evaluator.Recordings().For(s.namespace)
 	if err := r.selectObjects(); err != nil {
 		return &result{time: r.time, err: err}

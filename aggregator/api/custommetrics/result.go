@@ -35,7 +35,11 @@ type value struct {
 	isPartial bool
 }
 
+// quantity returns the sum in thousandths, unless that would round it to 0.
 func (v value) quantity() resource.Quantity {
+	if math.Abs(v.sum) < 0.0005 {
+		return *resource.NewScaledQuantity(int64(math.Round(v.sum*1e9)), resource.Nano)
+	}
 	return *resource.NewMilliQuantity(int64(math.Round(v.sum*1000)), resource.DecimalSI)
 }
 
@@ -43,10 +47,11 @@ func (v value) quantity() resource.Quantity {
 func (r *request) resultOf(ctx context.Context, found *reading) *result {
 	res := &result{time: r.time}
 	if found.isRate {
-		res.windowSeconds = new(int64(r.Window / time.Second))
+		res.windowSeconds = new(int64(found.rateWindow / time.Second))
 	}
 	add := func(v value) {
 		sum, ok := found.sums[v.object]
+		v.isPartial = v.isPartial || found.hadNaN[v.object]
 		isUsable := ok && !math.IsNaN(sum) && math.Abs(sum) <= maxValue
 		if isUsable && (!v.isPartial || found.isAdditive) {
 			v.sum = sum
@@ -75,7 +80,8 @@ func (p *Provider) servedValues(s *subject, res *result) ([]value, error) {
 				return true
 			}
 		}
-		return v.isPartial && !p.cfg.Autoscalers.CannotScaleDown(s.namespace, s.asSpecified(v.object), v.sum)
+		served := v.quantity() // The controller rounds the replicas up, so even the last digit may cost one.
+		return v.isPartial && !p.cfg.Autoscalers.CannotScaleDown(s.namespace, s.asSpecified(v.object), served.AsApproximateFloat64())
 	})
 	switch {
 	case len(values) > 0:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/autoscalers"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 func TestResultOfReading(t *testing.T) {
@@ -99,3 +100,5 @@ func TestServedValues(t *testing.T) {
 		})
 	}
 }
+
+func (scalesDownBelow) ScaleOnly(string, autoscalers.Metric, state.Owner) bool { return false }

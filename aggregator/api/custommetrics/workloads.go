@@ -33,6 +33,7 @@ func (r *request) findWorkloads(ctx context.Context, found *reading) error {
 		inputs = of.Stored // They lack the matchers of the objects, whose label the rule may set.
 		found.isAdditive = !slices.ContainsFunc(of.Exprs, func(in recording.Input) bool { return !isAdditive(in.Expr) })
 		found.window = min(of.Back, MaxWindow)
+		found.rateWindow = shortestRateWindow(of.Exprs)
 		if found.isAdditive && of.Back > 0 { // The rule's last value may be an interval old.
 			rule := r.rules.Matching(found.matchers())[0]
 			found.window = min(of.Back+cmp.Or(rule.Interval, time.Minute), MaxWindow)

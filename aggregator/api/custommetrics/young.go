@@ -22,7 +22,7 @@ func (r *request) correctYoungTargets(ctx context.Context, found *reading, young
 	var pods []string
 	for _, t := range young {
 		// In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
-		needsCorrection := found.isLocal || !t.hasOlderTarget
+		needsCorrection := found.isLocal || !t.hasOlderTarget || (found.isAdditive && r.isStateful(t))
 		switch {
 		case needsCorrection && isRecorded && t.age < minAge:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is too new to fill the window"))
@@ -34,6 +34,12 @@ func (r *request) correctYoungTargets(ctx context.Context, found *reading, young
 		}
 	}
 	return r.raiseRates(ctx, found, pods)
+}
+
+// isStateful reports whether a target belongs to a StatefulSet, whose pods end before their successors begin.
+func (r *request) isStateful(t target) bool {
+	pod, ok := r.Pods.Get(t.Namespace, t.pod)
+	return ok && pod.Stateful
 }
 
 // correctYoungContainers is like [request.correctYoungTargets] for the rates of containers, such as cpu_usage.
@@ -64,7 +70,7 @@ func (r *request) raiseRates(ctx context.Context, found *reading, pods []string)
 		return nil
 	}
 	series := r.matchersFor(found.candidate).Selector("")
-	latest, gaps, err := r.sum(ctx, found, fmt.Sprintf("irate(%s[%v]) and %[1]s", series, prommodel.Duration(r.Window)))
+	latest, gaps, err := r.sum(ctx, found, fmt.Sprintf("irate(%s[%v]) and %[1]s", series, prommodel.Duration(found.rateWindow)))
 	if err != nil {
 		return err
 	}

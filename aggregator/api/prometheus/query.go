@@ -18,7 +18,7 @@ func (c *call) query(ctx context.Context, s *promql.Session) error {
 	if err != nil {
 		return err
 	}
-	return c.evaluate(func(text string) (*promql.Result, error) { return s.Instant(ctx, text, t) })
+	return c.evaluate(ctx, s, func(text string) (*promql.Result, error) { return s.Instant(ctx, text, t) })
 }
 
 // queryRange serves /api/v1/query_range.
@@ -29,11 +29,11 @@ func (c *call) queryRange(ctx context.Context, s *promql.Session) error {
 	if err := cmp.Or(err1, err2, err3, promql.CheckRange(start, end, step)); err != nil {
 		return err
 	}
-	return c.evaluate(func(text string) (*promql.Result, error) { return s.Range(ctx, text, start, end, step) })
+	return c.evaluate(ctx, s, func(text string) (*promql.Result, error) { return s.Range(ctx, text, start, end, step) })
 }
 
 // evaluate calls run with the text of the query, and writes the result.
-func (c *call) evaluate(run func(text string) (*promql.Result, error)) error {
+func (c *call) evaluate(ctx context.Context, s *promql.Session, run func(text string) (*promql.Result, error)) error {
 	c.count()
 	limit, err := c.limit()
 	if err := cmp.Or(err, c.lookbackErr); err != nil {
@@ -45,6 +45,9 @@ func (c *call) evaluate(run func(text string) (*promql.Result, error)) error {
 		return err
 	}
 	defer result.Close()
+	if err := s.ExplainEmpty(ctx, text, result); err != nil {
+		return err
+	}
 	c.observe("success")
 	writeResult(c.w, result, text, limit, c.r.FormValue("stats") != "", c.leftOut())
 	return nil

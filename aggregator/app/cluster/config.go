@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/custommetrics"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
@@ -31,9 +32,10 @@ type Config struct {
 	watchPods, authenticate, resourceMetrics bool
 	recordStates                             bool
 
-	// customMetrics and externalMetrics imply resourceMetrics. customWindow applies to both.
+	// customMetrics and externalMetrics imply resourceMetrics. customWindow and listsCustom apply to both.
 	customMetrics, externalMetrics bool
 	customWindow                   time.Duration
+	listsCustom                    bool
 
 	// The settings of the authenticated port.
 	listen, service, auditPolicy, certDir string
@@ -41,6 +43,9 @@ type Config struct {
 
 	// scrapeAccount is the service account whose token trusted targets get.
 	scrapeAccount string
+
+	// ruleSelector is a label selector of PrometheusRule objects.
+	ruleSelector string
 
 	agentless agentlessFlags
 }
@@ -54,7 +59,9 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.resourceMetrics, "resource-metrics", false, "serve metrics.k8s.io, for kubectl top and autoscalers; implies --watch-pods and --authenticated-api; needs --expected-nodes=kubernetes")
 	fs.BoolVar(&c.customMetrics, "custom-metrics", false, "serve custom.metrics.k8s.io, for autoscalers; implies --resource-metrics; needs --scrape")
 	fs.BoolVar(&c.externalMetrics, "external-metrics", false, "serve external.metrics.k8s.io, for autoscalers; implies --resource-metrics; needs --scrape")
-	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io and external.metrics.k8s.io; it should hold four scrapes")
+	timetext.DurationVar(fs, &c.customWindow, "custom-metrics-window", custommetrics.DefaultWindow, "window of the rates in custom.metrics.k8s.io and external.metrics.k8s.io; it is widened to hold two scrapes")
+	fs.BoolVar(&c.listsCustom, "custom-metrics-list-names", true, "list the names of all namespaces' metrics in the discovery of both APIs, which any authenticated user may read; unlisted metrics work too")
+	fs.StringVar(&c.ruleSelector, "alert-rule-selector", "", "label selector of the PrometheusRule objects to load, such as release=stack; if empty, all are loaded")
 	fs.StringVar(&c.listen, "resource-listen", ":8443", "address of the authenticated port (TLS), which also serves metrics.k8s.io")
 	fs.StringVar(&c.service, "resource-service", "rollcall-metrics-api", "name of the Service in front of --resource-listen")
 	fs.StringVar(&c.certDir, "resource-cert-dir", "", "directory with tls.crt and tls.key, which --resource-listen serves for every name but SERVICE.NAMESPACE.svc; reloaded when they change")
@@ -75,7 +82,14 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 func (c *Config) Validate(a *app.Config) error {
 	a.StatesOff = !c.recordStates
 	c.resourceMetrics = c.resourceMetrics || c.servesScrapedMetrics()
-	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.validateCertDir(), c.agentless.validate())
+	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.validateCustom(a), c.validateCertDir(), c.validateRuleSelector(), c.agentless.validate())
+}
+
+func (c *Config) validateRuleSelector() error {
+	if _, err := labels.Parse(c.ruleSelector); err != nil {
+		return fmt.Errorf("--alert-rule-selector: %w", err)
+	}
+	return nil
 }
 
 func (c *Config) validateCertDir() error {

@@ -133,7 +133,8 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	}
 	if c.env.Rules != nil && c.env.Config.Alerts.Rules.Objects {
 		s.Work = append(s.Work, func(ctx context.Context) {
-			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.env.Silences, c.watches, c.env.Log)
+			selection := prometheusrules.Selection{Namespaces: c.env.Config.Namespaces, Labels: c.flags.ruleSelector}
+			prometheusrules.Watch(ctx, c.kube.custom, selection, c.env.Rules, c.env.Silences, c.watches, c.env.Log)
 		})
 		b.Ready.Add("rules", c.env.Rules.Ready)
 	}

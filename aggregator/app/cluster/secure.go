@@ -68,7 +68,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 		scalers := autoscalers.New(c.kube.AutoscalingV2().HorizontalPodAutoscalers(""), env.Recorder, c.watches, env.Log)
 		provider := custommetrics.New(custommetrics.Config{
 			Window: flags.customWindow, Namespaces: env.Config.Namespaces, Evaluator: b.Evaluator, Router: b.Router, Targets: b.Targets,
-			Discovery: c.discovery, Pods: c.pods, Autoscalers: scalers, Log: env.Log,
+			HidesNames: !flags.listsCustom, Discovery: c.discovery, Pods: c.pods, Objects: env.Recorder, Autoscalers: scalers, Log: env.Log,
 		})
 		s.Work = append(s.Work, scalers.Run, provider.Run)
 		if flags.customMetrics {

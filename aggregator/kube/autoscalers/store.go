@@ -3,6 +3,7 @@ package autoscalers
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 
 	autoscaling "k8s.io/api/autoscaling/v2"
@@ -60,6 +61,23 @@ func (s *Store) CannotScaleDown(namespace string, metric Metric, value float64) 
 			}
 			isUsed = true
 		}
+	}
+	return isUsed
+}
+
+// ScaleOnly reports whether autoscalers of a namespace use a metric, and all of them scale one workload.
+func (s *Store) ScaleOnly(namespace string, metric Metric, workload state.Owner) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	isUsed := false
+	for _, a := range s.namespaces[namespace] {
+		if !slices.ContainsFunc(a.targets, func(t target) bool { return t.metric == metric }) {
+			continue
+		}
+		if a.workload != workload {
+			return false
+		}
+		isUsed = true
 	}
 	return isUsed
 }

@@ -70,6 +70,7 @@ func convertContainer(o *corev1.Container, statuses []corev1.ContainerStatus, is
 	c := monitor.Container{Name: shared(o.Name), Image: shared(o.Image), Init: isInit}
 	configuresState := func(arg string) bool { return strings.HasPrefix(arg, "--custom-resource-state-config") }
 	c.CustomResources = slices.ContainsFunc(o.Command, configuresState) || slices.ContainsFunc(o.Args, configuresState)
+	c.FewMetrics = limitsStateMetrics(o.Command) || limitsStateMetrics(o.Args)
 	if i := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == o.Name }); i >= 0 {
 		c.ID = statuses[i].ContainerID
 	}

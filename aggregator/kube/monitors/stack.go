@@ -29,3 +29,29 @@ func isReplaced(name string, labels map[string]string, trusted bool) bool {
 	}
 	return slices.ContainsFunc([]string{"-kubelet", "-operator", "-prometheus"}, isOfComponent)
 }
+
+// limitsStateMetrics reports whether some arguments of kube-state-metrics show that it is meant to run beside Rollcall. One that
+// reports on all objects would cost an agent much in a large cluster, and exceed its limits. Such an installation lists
+// Deployments and nodes, or has a shard for the pods alone.
+func limitsStateMetrics(args []string) bool {
+	if valueOfFlag(args, "--metric-allowlist") != "" {
+		return true
+	}
+	resources := valueOfFlag(args, "--resources")
+	kinds := strings.Split(resources, ",")
+	isGeneral := resources == "" || resources == "pods" || slices.Contains(kinds, "deployments") || slices.Contains(kinds, "nodes")
+	return !isGeneral
+}
+
+// valueOfFlag returns the first value of a flag, or "".
+func valueOfFlag(args []string, flag string) string {
+	for i, arg := range args {
+		if value, ok := strings.CutPrefix(arg, flag+"="); ok {
+			return value
+		}
+		if arg == flag && i+1 < len(args) {
+			return args[i+1]
+		}
+	}
+	return ""
+}

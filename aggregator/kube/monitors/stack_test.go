@@ -1,6 +1,9 @@
 package monitors
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // The names and labels are as in kube-prometheus-stack 88.5.3, for a release named kps.
 func TestIsReplaced(t *testing.T) {
@@ -33,5 +36,21 @@ func TestIsReplaced(t *testing.T) {
 func TestUntrustedNodeExporterIsReplaced(t *testing.T) {
 	if !isReplaced("exporter", map[string]string{"app.kubernetes.io/name": "node-exporter"}, false) {
 		t.Error("its refusal would raise an alert, although its pods are skipped")
+	}
+}
+
+func TestOnlyALimitedKubeStateMetricsIsScraped(t *testing.T) {
+	for args, want := range map[string]bool{
+		"": false,
+		"--port=8080 --resources=configmaps,deployments,ingresses,nodes,pods,secrets": false,
+		"--resources=pods --node=$(NODE_NAME)":                                        false,
+		"--metric-annotations-allowlist=namespaces=[*]":                               false,
+		"--resources=namespaces,pods,services":                                        true,
+		"--resources ingresses":                                                       true,
+		"--resources=deployments,nodes --metric-allowlist=kube_.+_annotations":        true,
+	} {
+		if got := limitsStateMetrics(strings.Fields(args)); got != want {
+			t.Errorf("%q: got %t, want %t", args, got, want)
+		}
 	}
 }

@@ -7,7 +7,7 @@ func Describe(lacks []Lack) (names []string, message string) {
 	for _, l := range lacks {
 		names = append(names, l.Name)
 	}
-	return names, "the rule needs " + list(lacks)
+	return names, "the rule needs " + List(lacks)
 }
 
 // Warning returns a message about the lacks of a rule that still works, or "".
@@ -15,11 +15,11 @@ func (r Report) Warning() string {
 	if r.Decisive || len(r.Lacks) == 0 {
 		return ""
 	}
-	return "the rule is evaluated without " + list(r.Lacks)
+	return "the rule is evaluated without " + List(r.Lacks)
 }
 
-// list returns the names of the lacks, grouped by their reasons.
-func list(lacks []Lack) string {
+// List returns the names of the lacks, grouped by their reasons.
+func List(lacks []Lack) string {
 	var reasons []string
 	byReason := map[string][]string{}
 	for _, l := range lacks {

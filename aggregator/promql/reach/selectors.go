@@ -58,6 +58,9 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	case !known && len(c.scope.Recordings.Matching(name)) > 0:
 		c.add(c.recordedLack(v))
 		return empty
+	case !known && len(rules) == 0 && c.whyUnsupplied(ms) != "":
+		c.add(Lack{Name: describe(v), Why: c.whyUnsupplied(ms)})
+		return empty
 	case !known:
 		return varying
 	}
@@ -89,10 +92,7 @@ func (c *checker) scraped(v *parser.VectorSelector) outcome {
 	ms := model.Matchers(v.LabelMatchers)
 	namespace := c.scope.Namespace
 	ofOthers := !ms.Match(model.NamespaceLabel, namespace) || slices.Contains(targets.BuiltinJobs(), ms.Required(targets.JobLabel))
-	var whyUnsupplied string
-	if c.scope.Unsupplied != nil {
-		whyUnsupplied = c.scope.Unsupplied(ms)
-	}
+	whyUnsupplied := c.whyUnsupplied(ms)
 	switch {
 	case namespace != "" && len(c.scope.Shares.ReadableIn(namespace, ms)) > 0:
 	case namespace != "" && ofOthers:
@@ -110,6 +110,13 @@ func (c *checker) scraped(v *parser.VectorSelector) outcome {
 		c.add(c.recordedLack(v))
 	}
 	return varying
+}
+
+func (c *checker) whyUnsupplied(ms model.Matchers) string {
+	if c.scope.Unsupplied == nil {
+		return ""
+	}
+	return c.scope.Unsupplied(ms)
 }
 
 // ExportedNamespace is the label that a series gets in place of its own label namespace, unless its monitor has honorLabels.

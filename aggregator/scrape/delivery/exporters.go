@@ -4,19 +4,25 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// exporters has the times at which targets of node_exporter were last reported.
+// exporters has the times at which targets of node_exporter and kube-state-metrics were last reported.
 type exporters struct {
 	// anyJob counts any trusted target with the metrics of its collectors. onNodes counts the pods with its usual job.
 	anyJob, onNodes time.Time
+	// ofStates counts any trusted target with the metrics of kube-state-metrics.
+	ofStates time.Time
 }
 
 // add records a target. metrics is nil if they were not fetched.
 func (e *exporters) add(of targets.Catalog, metrics []targets.Metric) {
 	if !of.Trusted {
 		return
+	}
+	if slices.ContainsFunc(metrics, func(m targets.Metric) bool { return kubemetrics.IsOmitted(m.Name) }) {
+		e.ofStates = time.Now()
 	}
 	hasJob := of.Job == targets.NodeExporter
 	isOfCollector := func(m targets.Metric) bool { return targets.IsCollectorMetric(m.Name) }
@@ -45,4 +51,11 @@ func (c *Catalog) HasExporterOnNodes() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return time.Since(c.exporters.onNodes) < keepFor
+}
+
+// HasStateMetrics reports whether a trusted target has been a kube-state-metrics with families that Rollcall lacks.
+func (c *Catalog) HasStateMetrics() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return time.Since(c.exporters.ofStates) < keepFor
 }

@@ -43,6 +43,8 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 			return
 		case r.Pool.Monitor.Kind == monitor.Builtin && errors.Is(r.Err, errUnassigned):
 			return // Until the first agent is updated, it would make most results incomplete.
+		case r.Err != nil && d.isLeftOver(r.Pool):
+			return
 		default:
 			w.Outline = r.Pool.Outline(r.Target)
 			w.ID = r.Target.ID()
@@ -57,6 +59,26 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 		all = append(all, d.guessedTargets()...)
 	}
 	return all
+}
+
+// isLeftOver reports whether a pool is of a monitor that Rollcall replaces, and cannot read its Secret. That raises no alert, so
+// it must not make results incomplete either. The caller holds d.mu.
+func (d *Discovery) isLeftOver(p *monitor.Pool) bool {
+	if !d.isReplaced(p.Monitor) {
+		return false
+	}
+	_, _, err := p.Resolve(d.lookup)
+	return err != nil
+}
+
+// isReplaced returns [monitor.Object.Replaced] for a monitor's object. The caller holds d.mu.
+func (d *Discovery) isReplaced(m *monitor.Monitor) bool {
+	ns := d.namespaces[m.Namespace]
+	if ns == nil {
+		return false
+	}
+	o := ns.objects[objectKey{m.Kind, m.Name}]
+	return o != nil && o.replaced
 }
 
 // Settled reports whether the first lists have been evaluated, and the remote targets have been assigned after the

@@ -56,6 +56,8 @@ type Container struct {
 	Ports           []Port
 	// CustomResources is set if its arguments make kube-state-metrics report on custom resources.
 	CustomResources bool
+	// FewMetrics is set if its arguments limit kube-state-metrics to some metrics or kinds that Rollcall may lack.
+	FewMetrics bool
 }
 
 // A Port is a port that a container or a Service declares.

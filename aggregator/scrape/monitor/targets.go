@@ -191,11 +191,9 @@ func (p *Pool) resultOf(c *candidate) Result {
 	if pod.Loopback && hostOf(t) == address(t.IP, c.port.Number) && (m.Kind == Builtin || isComponentPort(c.port.Number)) {
 		return Result{Pool: p, Err: errLoopback}
 	}
-	hasCustomResources := slices.ContainsFunc(pod.Containers, func(c Container) bool { return c.CustomResources })
-	if hasCustomResources && t.Labels.Get(targets.JobLabel) == "kube-state-metrics" {
-		const job = "kube-state-metrics-custom"
-		t.Labels = labels.NewBuilder(t.Labels).Set(targets.JobLabel, job).Labels()
-		r.Note = "its job is " + job + ", because kube-state-metrics is one of Rollcall's own; with --custom-resource-state-only, it omits the metrics that Rollcall has"
+	if slices.ContainsFunc(pod.Containers, addsStateMetrics) && t.Labels.Get(targets.JobLabel) == "kube-state-metrics" {
+		t.Labels = labels.NewBuilder(t.Labels).Set(targets.JobLabel, StateMetricsJob).Labels()
+		r.Note = "its job is " + StateMetricsJob + ", because kube-state-metrics is one of Rollcall's own; agents drop the metrics that Rollcall has"
 	}
 	if c.service != nil && c.service.listsOtherAddress(pod) {
 		r.Note = "a pod is scraped at its own address, although its endpoint has another; remove the targetRef, in a trusted namespace"
@@ -219,15 +217,24 @@ func (p *Pool) checkCandidate(c *candidate, confined bool) error {
 	return nil
 }
 
+// StateMetricsJob replaces the job kube-state-metrics in a target.
+const StateMetricsJob = "kube-state-metrics-custom"
+
+// addsStateMetrics reports whether a container is a kube-state-metrics for what Rollcall lacks.
+func addsStateMetrics(c Container) bool {
+	return c.CustomResources || (c.FewMetrics && programOf(&c) == "kube-state-metrics")
+}
+
 // collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping. A trusted node_exporter
-// is scraped, and agents keep only the metrics that Rollcall lacks.
+// is scraped, and so is a trusted kube-state-metrics with few metrics. Agents keep only the metrics that Rollcall lacks.
 func collectedOtherwise(c *candidate, metricsPath string, confined bool) error {
 	for i := range c.pod.Containers {
 		program := programOf(&c.pod.Containers[i])
 		switch {
 		case c.container != nil && c.container != &c.pod.Containers[i], c.pod.Containers[i].CustomResources:
-		case program == "kube-state-metrics":
-			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself", ErrSkipped)
+		case program == "kube-state-metrics" && (confined || !c.pod.Containers[i].FewMetrics):
+			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself; "+
+				"for further ones, list them in its --metric-allowlist, and run it in one of alerts.trustedNamespaces", ErrSkipped)
 		case isNodeExporter(program) && confined:
 			return fmt.Errorf("%w, because Rollcall has the metrics of node_exporter itself; for further ones, see alerts.trustedNamespaces", ErrSkipped)
 		case program == "rollcall-agent" && strings.HasPrefix(metricsPath, "/metrics/"):

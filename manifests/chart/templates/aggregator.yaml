@@ -158,6 +158,9 @@ spec:
         {{- if ne (.Values.customMetrics.window | default "2m") "2m" }}
         - --custom-metrics-window={{ .Values.customMetrics.window }}
         {{- end }}
+        {{- if eq (toString .Values.customMetrics.listNames) "false" }}
+        - --custom-metrics-list-names=false
+        {{- end }}
         {{- end }}
         {{- if $kubeletCA }}
         - --kubelet-certificate-authority=/var/run/kubelet-ca/ca.crt
@@ -190,6 +193,9 @@ spec:
         {{- end }}
         {{- if $alerts.prometheusRules }}
         - --alert-prometheus-rules
+        {{- with include "rollcall.labelSelector" ($alerts.ruleSelector | default dict) }}
+        - {{ print "--alert-rule-selector=" . | quote }}
+        {{- end }}
         {{- with $alerts.trustedNamespaces }}
         - {{ join "," . | print "--alert-trusted-namespaces=" | quote }}
         {{- end }}

@@ -108,6 +108,7 @@ Rollcall offers %d of the %d metrics of kube-state-metrics v2.20.0, with the sam
 ## Not offered
 
 Rollcall does not store annotations, and does not watch kinds such as Services, Ingresses and Secrets.
+A [kube-state-metrics beside it](../other-targets.md#keep-kube-state-metrics) can supply these metrics.
 
 `
 
@@ -126,6 +127,9 @@ func TestReferenceStateMetrics(t *testing.T) {
 	var kinds []string
 	missing, offered := map[string][]string{}, 0
 	for _, name := range theirs {
+		if IsOmitted(name) != (Lookup(name) == nil) {
+			t.Errorf("IsOmitted(%q) is %t", name, IsOmitted(name))
+		}
 		if Lookup(name) != nil {
 			offered++
 			continue

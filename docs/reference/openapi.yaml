@@ -1888,8 +1888,9 @@ components:
                 title: Traffic
                 type: object
               trafficOutage:
-                description: Names the targets that have served its metrics of requests,
-                  and are down. `traffic` is then absent, or lacks their requests.
+                description: Names a target, proxy or collector that has counted its
+                  requests, and is down or not scraped. `traffic` is then absent,
+                  or lacks their requests.
                 type: string
               trafficUnread:
                 description: True if it may report requests, which were not read because

@@ -51,12 +51,13 @@ func (n *needs) await(ctx context.Context, c Catalogue, scope reach.Scope) {
 	}
 }
 
-// noteAwaited marks a rule as unavailable if it has no alert, and lacks the metrics to have one.
-func (j job) noteAwaited() {
+// noteAwaited marks a rule as unavailable if it has no alert, and lacks the metrics to have one. It then returns these metrics.
+func (j job) noteAwaited() []string {
 	if len(j.needs.awaited.lacks) == 0 || len(j.list((*entry).active)) > 0 {
-		return
+		return nil
 	}
 	j.status.Health = Unavailable
 	j.status.Prospect = NeedsSeries
 	j.status.Missing, j.status.Error = reach.Describe(j.needs.awaited.lacks)
+	return j.needs.awaited.names
 }

@@ -306,8 +306,8 @@ func (m *Manager) finish(j job, err error) {
 	j.setStatus(OK)
 	if err == nil {
 		probes := j.needs.unexplainedProbes(m.env.Evaluator.Scraped(), j.group.Namespace)
-		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(probes))
-		j.noteAwaited()
+		named := j.noteAwaited()
+		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace, named), m.prober.hint(probes))
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()

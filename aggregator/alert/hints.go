@@ -17,13 +17,14 @@ import (
 )
 
 // hints describes why a rule that is evaluated may not work as its author expects. It is empty if there is no such reason.
-func (n *needs) hints(c Catalogue, namespace string) string {
+// named has the metrics that the rule's error names already.
+func (n *needs) hints(c Catalogue, namespace string, named []string) string {
 	var unreachable string
 	if n.unreachable != nil {
 		unreachable = n.unreachable.Warning()
 	}
 	scraped := c.Scraped()
-	return joinNonEmpty("; ", unreachable, n.unmatched, n.unreportedHint(scraped, namespace), n.machinesHint(scraped), n.mismatchHint(), n.retentionHint(c))
+	return joinNonEmpty("; ", unreachable, n.unmatched, n.unreportedHint(scraped, namespace, named), n.machinesHint(scraped), n.mismatchHint(), n.retentionHint(c))
 }
 
 // caveat returns the note for the alerts of a rule if a limit of Rollcall may have caused them, or else "".
@@ -58,11 +59,13 @@ func (n *needs) retentionHint(c Catalogue) string {
 }
 
 // unreportedHint lists the metrics and jobs that no target has had recently. The history may still have them. catalog may be nil.
-func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string {
+func (n *needs) unreportedHint(catalog promql.Scraped, namespace string, named []string) string {
 	if catalog == nil {
 		return ""
 	}
-	unreported := slices.DeleteFunc(n.unreported(catalog, namespace), n.explains)
+	unreported := slices.DeleteFunc(n.unreported(catalog, namespace), func(name string) bool {
+		return n.explains(name) || slices.Contains(named, name)
+	})
 	for _, job := range n.unscrapedJobs(catalog) {
 		unreported = append(unreported, "the job "+job)
 	}

@@ -158,7 +158,7 @@ func TestRulesBeyondTheRetention(t *testing.T) {
 		"up unless up offset 1w":               {hint: true, caveat: true},
 	} {
 		n, day := needsOf(rule.Rule{Alert: "A", Expr: expr}, new(rule.Group), nil), evaluatorFunc(nil)
-		hint, caveat := n.hints(day, ""), n.caveat(day)
+		hint, caveat := n.hints(day, "", nil), n.caveat(day)
 		if strings.Contains(hint, "--retention") != want.hint || (caveat != "") != want.caveat {
 			t.Errorf("%s has the hint %q and the note %q", expr, hint, caveat)
 		}

@@ -163,7 +163,7 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 		return nil
 	}
 	r.checkSelectors(ctx, n, end)
-	warning := n.hints(r.history, r.group.Namespace)
+	warning := n.hints(r.history, r.group.Namespace, nil)
 	if warning != "" {
 		r.warn(warning)
 	}

@@ -84,7 +84,7 @@ func (r *reader) failureOf(ctx context.Context, w *apiv1.Workload, readings []re
 		windows, p := r.recentWindows(ctx, one.feed, w, end)
 		if len(windows) == 0 {
 			isYoung := one.during.seconds() < currentLength
-			isKnown = isKnown && isYoung
+			isKnown = isKnown && isYoung && !wasFailing
 			continue
 		}
 		isOfEarlierBackend := one.feed.isOfCallers() && !wasFailing && p.From < r.Objects.RoutedSince(w.Namespace, ownerOf(w))

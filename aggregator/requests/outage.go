@@ -110,6 +110,12 @@ func (r *reader) silentSources(ctx context.Context, all []*apiv1.Workload, p Spa
 	return found
 }
 
+// wasSilent reports whether a workload may have had a silent source at some time.
+func (r *reader) wasSilent(ctx context.Context, w *apiv1.Workload, at int64) bool {
+	sources := r.silentSources(ctx, []*apiv1.Workload{w}, Span{From: at - currentLength, To: at})
+	return len(sources[w]) > 0 || r.err != nil
+}
+
 // withoutSilent removes the readings of the sources of which nothing works.
 func withoutSilent(w *apiv1.Workload, readings []reading, sources []silentSource) currentReadings {
 	c := currentReadings{readings: slices.DeleteFunc(slices.Clone(readings), func(one reading) bool {

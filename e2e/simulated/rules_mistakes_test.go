@@ -81,7 +81,7 @@ func TestNotesOfRulesSeparateMistakesFromNewCounters(t *testing.T) {
 		c.wantRules(map[string]string{
 			"Counter":       "ok inactive: a counter may appear",
 			"Metric":        `ok inactive: call_total matches no recent series: the nearest metric is "calls_total"`,
-			"Recorded":      `ok inactive: the nearest metric is "job:calls:rate1m"`,
+			"Recorded":      `err inactive: the nearest metric is "job:calls:rate1m"`,
 			"Job":           `ok inactive: the nearest is "shop/web"`,
 			"NearOtherTeam": "ok inactive: a counter may appear",
 			"Unmatched":     "ok inactive: add ignoring (namespace)",

@@ -45,7 +45,7 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.advance(200)
 		const lacking = "err inactive: scrape node_exporter"
 		c.wantRules(map[string]string{"Hot": lacking, "HotInJob": lacking, "Pool": lacking, "Either": "ok firing: node_zfs_zpool_state"})
-		c.wantRules(map[string]string{"Evictions": "ok inactive: no target has reported node_collector_evictions_total"})
+		c.wantRules(map[string]string{"Evictions": "err inactive: needs node_collector_evictions_total (no target has reported it"})
 
 		exporter := c.deploy("node-1", trustedNamespace, "exporter")
 		exporter.serves(func(time.Duration) string { return "node_load1 2\nnode_hwmon_temp_celsius 95\n" })
@@ -55,7 +55,7 @@ func TestKeptNodeExporterAddsWhatRollcallLacks(t *testing.T) {
 		c.wantValue(`sum(node_load1)`, 490, "6")
 		c.wantValue(`(node_hwmon_temp_celsius > 75) and on (instance) node_load1`, 490, "95")
 		c.wantValue(`count(node_load1{job="node-exporter"})`, 490, "3")
-		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "ok inactive: no target has reported node_zfs_zpool_state"})
+		c.wantRules(map[string]string{"Hot": "ok firing: ", "HotInJob": "ok firing: ", "Pool": "err inactive: needs node_zfs_zpool_state (no target has reported it"})
 		c.wantValue(`count(rollcall_rules_not_evaluated)`, 490, "")
 	}, readLoads, evaluating(t, rules))
 }

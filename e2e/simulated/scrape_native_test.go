@@ -66,7 +66,7 @@ func TestQueriesOfNativeHistogramsReportThem(t *testing.T) {
 			"OfUp":         "ok firing: ",
 			"OfTenant":     "ok firing: no target has reported latency_seconds",
 			"Either":       "ok firing: no target has reported latency_seconds",
-			"OfOtherTeam":  "ok inactive: no target has reported latency_seconds",
+			"OfOtherTeam":  "err inactive: needs latency_seconds (no target has reported it",
 		})
 	}, prepare)
 }

@@ -48,10 +48,10 @@ func (p *Pod) Metrics() (string, bool) {
 	case w.ProxyOf != nil:
 		w.ProxyOf.requests.write(&text, fmt.Sprintf("nginx_ingress_controller_requests{namespace=%q,service=%q,status", w.ProxyOf.Namespace, w.ProxyOf.Name))
 	case w.CollectorOf != nil:
-		const series = "http_server_request_duration_seconds_count{k8s_namespace_name=%q,k8s_pod_name=%q,http_response_status_code"
+		const series = "http_server_request_duration_seconds_count{job=\"%[1]s/%[3]s\",k8s_namespace_name=%[1]q,k8s_pod_name=%[2]q,http_response_status_code"
 		for _, sender := range w.CollectorOf.LivePods() {
 			if sender.IsServing() {
-				sender.requests.write(&text, fmt.Sprintf(series, w.CollectorOf.Namespace, sender.Name))
+				sender.requests.write(&text, fmt.Sprintf(series, w.CollectorOf.Namespace, sender.Name, w.CollectorOf.Name))
 			}
 		}
 	default:

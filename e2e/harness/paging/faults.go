@@ -30,6 +30,8 @@ type FaultKind struct {
 	failures int
 	// needsSamples is set if the alert keeps its state while a node has no samples.
 	needsSamples bool
+	// isOfRequests is set if only the counters of requests show the fault.
+	isOfRequests bool
 }
 
 func (k *FaultKind) String() string { return k.name }
@@ -73,12 +75,10 @@ var (
 	failedJob = &FaultKind{
 		name: "has failed its last run", alerts: []string{"CronJobFailing"}, keptFor: 2 * time.Minute, needsControllers: true,
 	}
-	failingRequests = &FaultKind{
-		name: "fails requests", alerts: []string{"WorkloadRequestsFailing"}, effects: []string{"WorkloadRolloutRegressed"}, critical: true,
-		problems: []string{"failing_requests", "bad_rollout"}, needsSamples: true,
-		pendingFor: 3 * time.Minute, keptFor: 6 * time.Minute, measuredFor: 3 * time.Minute,
-	}
-	targetDown = &FaultKind{
+	failingRequests = failingFor(3 * time.Minute)
+	// failingPushedRequests are counted by a collector.
+	failingPushedRequests = failingFor(5 * time.Minute)
+	targetDown            = &FaultKind{
 		name: "cannot be scraped", alerts: []string{"ScrapeTargetDown"}, needsSamples: true,
 		pendingFor: 15 * time.Minute, keptFor: 5*time.Minute + 30*time.Second, measuredFor: 90 * time.Second,
 	}
@@ -119,3 +119,12 @@ var (
 	silentSource = &FaultKind{name: "has no source that counts its requests"}
 	restart      = &FaultKind{name: "restarts an aggregator"}
 )
+
+// failingFor returns the kind of the requests whose errors are judged over some time.
+func failingFor(window time.Duration) *FaultKind {
+	return &FaultKind{
+		name: "fails requests", alerts: []string{"WorkloadRequestsFailing"}, effects: []string{"WorkloadRolloutRegressed"}, critical: true,
+		problems: []string{"failing_requests", "bad_rollout"}, needsSamples: true, isOfRequests: true,
+		pendingFor: window, keptFor: window + 3*time.Minute, measuredFor: window,
+	}
+}

@@ -97,7 +97,7 @@ func (j *judge) resolvingDeadline(f *Fault) time.Duration {
 		switch {
 		case blinds(other, f):
 		case other.Kind == writesRefused && other != f: // The end cannot be stored, so a new aggregator repeats it.
-		case f.Kind == failingRequests && other.Kind == targetDown && other.Subject == f.Subject:
+		case f.Kind.isOfRequests && other.Kind == targetDown && other.Subject == f.Subject:
 		case f.Kind.needsSamples && (other.Kind == nodeDown || other.Kind == silentKubelet):
 			if held.To > deadline { // Otherwise the node's targets start while the alert still fires.
 				held.To = min(held.To, held.From+maxHold)
@@ -123,7 +123,7 @@ func blinds(other, f *Fault) bool {
 	case restart:
 		return f.Kind.isLearned
 	case silentSource:
-		return f.Kind == failingRequests && f.Subject == other.Subject
+		return f.Kind.isOfRequests && f.Subject == other.Subject
 	case apiServerDown:
 		return f.Kind != apiServerDown && f.Kind != apiServerFlapping
 	default:

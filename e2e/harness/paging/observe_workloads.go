@@ -107,7 +107,11 @@ func (o *observer) observeRequests(w *kubemodel.Workload, pods []*kubemodel.Pod,
 		h.withoutErrors = o.Length
 	}
 	if slices.ContainsFunc(pods, isFaulty) {
-		o.faultOf(w, failingRequests).setGrade(max(suspect, gradeBy(o.Length-h.withoutErrors, failingRequests.pendingFor)))
+		kind := failingRequests
+		if source := o.sources[w]; source != nil && source.CollectorOf != nil {
+			kind = failingPushedRequests
+		}
+		o.faultOf(w, kind).setGrade(max(suspect, gradeBy(o.Length-h.withoutErrors, kind.pendingFor)))
 	}
 }
 

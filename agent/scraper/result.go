@@ -88,8 +88,10 @@ func (l *loop) reject(samples []labelled.Sample, s *settings, r *reading, status
 		l.keepCatalog(s.target)
 	case discarded:
 		l.setCatalog(nil)
-	case byMonitor || l.catalog.Load() == nil:
+	case l.catalog.Load() == nil:
 		l.catalogCache(s.target)
+	case byMonitor: // A new aggregator must learn what is missing.
+		l.keepCatalog(s.target)
 	}
 	return samples
 }

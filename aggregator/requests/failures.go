@@ -159,6 +159,11 @@ func (s *Failures) check(ctx context.Context, found *searchReport) *failureRepor
 		next.add(byNamespace[namespace], results[i], last)
 	}
 	next.failing.Hold(last.failing, next.outcomeOf)
+	for ref := range last.failing {
+		if _, remains := next.failing[ref]; !remains { // If its hold has expired, its alert must not restore it.
+			next.ended[ref] = time.Now()
+		}
+	}
 	return next
 }
 

@@ -62,6 +62,13 @@ func (r *reader) proxyTargetsOf(ctx context.Context, f feed, p Span) (found prox
 	if len(found.silent) > 0 {
 		found.working = slices.DeleteFunc(r.workingTargets(ctx, ms, p, found.silent), isOther)
 	}
+	// The other ports of a pod that is scraped serve no metrics, as with an annotation that names no port.
+	maps.DeleteFunc(found.silent, func(t coverage.Target, state string) bool {
+		isOfSamePod := func(other coverage.Target) bool {
+			return other.Namespace == t.Namespace && other.Pod == t.Pod && other.Job == t.Job
+		}
+		return state == isDown && slices.ContainsFunc(found.working, isOfSamePod)
+	})
 	return found
 }
 

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"regexp"
@@ -64,8 +65,8 @@ func (r *reader) relayedFeeds(ctx context.Context, only *apiv1.Workload, all []*
 	for _, c := range relayed {
 		scope := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, c.requests())...)}
 		feeds = append(feeds, feed{convention: c, namespace: namespace, scope: scope.With(model.Equal(senderNamespaceLabel, namespace)), ownerLabel: senderPodLabel})
-		for _, label := range slices.Sorted(maps.Keys(jobs)) {
-			f := feed{convention: c, namespace: namespace, scope: scope.With(model.Equal(senderPodLabel, "")), ownerLabel: label, patterns: jobs[label]}
+		for _, from := range slices.SortedFunc(maps.Keys(jobs), jobSource.compare) {
+			f := feed{convention: c, namespace: namespace, scope: from.matchers(), ownerLabel: from.label, patterns: jobs[from]}
 			f.anyOwner = strings.Join(slices.Sorted(maps.Values(f.patterns)), "|")
 			feeds = append(feeds, f)
 		}
@@ -81,50 +82,74 @@ func senderJob(series labels.Labels) labels.Label {
 	return labels.Label{Name: targets.JobLabel, Value: series.Get(targets.JobLabel)}
 }
 
-// senderJobs returns patterns for the jobs whose senders are all pods of one workload, by the label that has these jobs.
-func (r *reader) senderJobs(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[string]map[state.Owner]string {
+// A jobSource is a namespace whose series have the jobs of senders in a label. Its [infoMetric] applies only to its own series,
+// because a tenant could otherwise claim any job of a trusted collector.
+type jobSource struct{ namespace, label string }
+
+func (s jobSource) compare(other jobSource) int {
+	return cmp.Or(cmp.Compare(s.namespace, other.namespace), cmp.Compare(s.label, other.label))
+}
+
+// matchers selects the series whose sender only that label shows.
+func (s jobSource) matchers() model.Matchers {
+	ms := model.Matchers{model.Equal(model.NamespaceLabel, s.namespace), model.Equal(senderPodLabel, "")}
+	if s.label != exportedJobLabel {
+		ms = ms.With(model.Equal(exportedJobLabel, ""))
+	}
+	return ms
+}
+
+// A sentJob is the job of some senders.
+type sentJob struct {
+	jobSource
+	name string
+}
+
+// senderJobs returns patterns for the jobs whose senders are all pods of one workload.
+func (r *reader) senderJobs(ctx context.Context, only *apiv1.Workload, all []*apiv1.Workload, p Span) map[jobSource]map[state.Owner]string {
 	namespace := all[0].Namespace
 	if !r.mayReport(namespace, infoMetric) {
 		return nil
 	}
 	senders, isForeign := r.sendersIn(ctx, namespace, p)
-	found := map[string]map[state.Owner]string{}
+	found := map[jobSource]map[state.Owner]string{}
 	for _, w := range all {
 		isOwn := model.Matching(senderPodLabel, podPattern(w)).Matches
 		isOther := func(pod string) bool { return !isOwn(pod) }
-		patterns := map[string][]string{}
+		patterns := map[jobSource][]string{}
 		for job, pods := range senders {
 			switch {
 			case !slices.ContainsFunc(pods, isOwn):
 			case !isForeign[job] && !slices.ContainsFunc(pods, isOther):
-				patterns[job.Name] = append(patterns[job.Name], regexp.QuoteMeta(job.Value))
+				patterns[job.jobSource] = append(patterns[job.jobSource], regexp.QuoteMeta(job.name))
 			case only != nil:
 				r.hasSharedJob = true
 			}
 		}
-		for label, jobs := range patterns {
-			if found[label] == nil {
-				found[label] = map[state.Owner]string{}
+		for from, jobs := range patterns {
+			if found[from] == nil {
+				found[from] = map[state.Owner]string{}
 			}
 			slices.Sort(jobs)
-			found[label][ownerOf(w)] = strings.Join(jobs, "|")
+			found[from][ownerOf(w)] = strings.Join(jobs, "|")
 		}
 	}
 	return found
 }
 
 // sendersIn returns the pods of a namespace that have sent each job to a collector, and the jobs that also have other senders.
-func (r *reader) sendersIn(ctx context.Context, namespace string, p Span) (pods map[labels.Label][]string, isForeign map[labels.Label]bool) {
+func (r *reader) sendersIn(ctx context.Context, namespace string, p Span) (pods map[sentJob][]string, isForeign map[sentJob]bool) {
 	reporters := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, infoMetric)...)}
 	inNamespace := model.Equal(senderNamespaceLabel, namespace)
-	by := []string{targets.JobLabel, exportedJobLabel}
+	by := []string{model.NamespaceLabel, targets.JobLabel, exportedJobLabel}
 	own := aggregation("group", append(by, senderPodLabel), over("present_over_time", reporters.With(inNamespace, model.Present(senderPodLabel)), infoMetric, p.seconds()))
 	foreign := aggregation("group", by, over("present_over_time", reporters.With(model.Not(inNamespace)), infoMetric, p.seconds()))
-	pods = map[labels.Label][]string{}
-	isForeign = map[labels.Label]bool{}
+	pods = map[sentJob][]string{}
+	isForeign = map[sentJob]bool{}
 	r.withoutLacks(func() {
 		for _, series := range r.queryReported(ctx, own+" or "+foreign, p, 1) {
-			job := senderJob(series.Metric)
+			l := senderJob(series.Metric)
+			job := sentJob{jobSource{series.Metric.Get(model.NamespaceLabel), l.Name}, l.Value}
 			if pod := series.Metric.Get(senderPodLabel); pod != "" {
 				pods[job] = append(pods[job], pod)
 			} else {

@@ -291,3 +291,35 @@ func TestTeamSeesItsErrorsAtATrustedProxy(t *testing.T) {
 		}
 	})
 }
+
+func TestTeamCannotClaimTheJobOfATrustedCollector(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deployWorker("node-1", trustedNamespace, "collector-0").serves(func(age time.Duration) string {
+			return fmt.Sprintln(`http_server_request_duration_seconds_count{http_response_status_code="200"}`, 7*age.Seconds())
+		})
+		c.deployWorker("node-2", "bank", "forger-0").serves(fixed(`target_info{k8s_namespace_name="bank", k8s_pod_name="forger-0"} 1` + "\n"))
+		c.advance(500)
+		c.wantValue(`count(target_info{job="otel", namespace="bank"})`, 470, "1")
+		if body := c.getAs("bank", "/api/v1/workload/bank/Pod/forger-0", nil); !strings.Contains(body, "forger-0") || strings.Contains(body, "perSecond") {
+			t.Errorf("the team gets %s", body)
+		}
+	}, func(c *churn) {
+		const spec = `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "relabelings": [{"targetLabel": "job", "replacement": "otel"}]}]}`
+		c.monitor(trustedNamespace, "all", spec)
+		c.monitor("bank", "all", spec)
+	})
+}
+
+func TestSparePortOfAProxyIsNoOutage(t *testing.T) {
+	t.Parallel()
+	withSilentSources(t, func(s *sources) {
+		s.edit(trustedNamespace+"/ingress-0", func(p *core.Pod) {
+			p.Spec.Containers = append(p.Spec.Containers, core.Container{Name: "web", Ports: []core.ContainerPort{{Name: "http", ContainerPort: 80}}})
+		})
+		s.wait(3 * time.Minute)
+		s.wantValue(`count(up{pod="ingress-0"} == 0)`, s.second()-30, "1")
+		s.want(behindProxy, "none")
+		s.wantAbsent("/api/v1/health/shop", "trafficOutage")
+	})
+}

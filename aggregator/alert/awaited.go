@@ -10,10 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
-const (
-	whyUnreported      = "no target has reported it; check its name and the monitor of its exporter"
-	whyUnreportedState = "kube-state-metrics has not reported it; check its --resources and its allowlists, and whether such an object exists"
-)
+const whyUnreported = "no target has reported it; check its name and the monitor of its exporter"
 
 // awaited describes the metrics without which a rule has no result, and that a target may still report. Such a rule is
 // evaluated all the same, because the catalog lags behind the targets.
@@ -37,7 +34,7 @@ func (n *needs) await(ctx context.Context, c Catalogue, scope reach.Scope) {
 		case !slices.Contains(names, name):
 			return ""
 		case kubemetrics.IsOmitted(name):
-			return whyUnreportedState
+			return promql.WhyUnreportedState
 		}
 		return whyUnreported
 	}

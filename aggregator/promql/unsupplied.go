@@ -20,7 +20,9 @@ const (
 	WhyUnknown        = "Rollcall does not have this metric"
 	WhyNoExporter     = WhyUnknown + "; scrape node_exporter for it, in one of alerts.trustedNamespaces"
 	whyNoStateMetrics = WhyUnknown + "; scrape a kube-state-metrics that has it in its --metric-allowlist, in one of alerts.trustedNamespaces"
-	whyNoProbes       = WhyUnknown + ", because it does not read the kubelet's /metrics/probes; use kube_pod_status_ready or the restarts of containers"
+	// WhyUnreportedState applies if a kube-state-metrics is scraped.
+	WhyUnreportedState = "kube-state-metrics has not reported it; check its --resources and its allowlists, and whether such an object exists"
+	whyNoProbes        = WhyUnknown + ", because it does not read the kubelet's /metrics/probes; use kube_pod_status_ready or the restarts of containers"
 )
 
 // WhyUnsupplied returns why a selector of a name that Rollcall lacks can have no series, with the remedy. It returns "" if
@@ -71,12 +73,18 @@ func (s *Session) ExplainEmpty(ctx context.Context, text string, r *Result) erro
 		name := ms.Required(model.NameLabel)
 		isOfKubelet := strings.HasPrefix(name, "container_") || strings.HasPrefix(name, "kubelet_")
 		switch {
+		case catalog.HasFamily(name): // Machines may have it too.
+			return ""
 		case NeedsExporter(e.cfg.Scraped, ms):
 			return WhyNoExporter
 		case (isOfKubelet || strings.HasPrefix(name, "kube_hpa_")) && !e.isScraped(name):
 			return WhyUnknown
 		}
-		return WhyUnsupplied(e.cfg.Scraped, ms, func(string) bool { return isAnonymous })
+		why := WhyUnsupplied(e.cfg.Scraped, ms, func(string) bool { return isAnonymous })
+		if why == "" && kubemetrics.IsOmitted(name) && !e.isScraped(name) {
+			return WhyUnreportedState
+		}
+		return why
 	}
 	scope := reach.Scope{Scrapes: e.cfg.Scraped != nil, Machines: e.cfg.Scraped, Recordings: e.resolver.Recordings, Unsupplied: unsupplied}
 	report := reach.Check(ctx, text, scope)

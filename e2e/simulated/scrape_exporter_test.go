@@ -28,6 +28,7 @@ func TestMachineWithTheJobOfTheNodes(t *testing.T) {
 		} {
 			c.wantValue(query, 590, want)
 		}
+		c.wantValue(`node_load1 > 1000`, 590, "")
 		c.wantRules(map[string]string{"Loaded": "ok firing: ", "Gone": "ok inactive: up of the job node-exporter covers only other machines"})
 
 		fail()

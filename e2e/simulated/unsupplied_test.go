@@ -46,6 +46,7 @@ func TestRulesAndQueriesNameWhatNothingSupplies(t *testing.T) {
 		c.deployWorker("node-3", "shop", "queue-0")
 		c.wait(4 * time.Minute)
 		c.wantValue(`count(kube_pod_info{pod="web-0"})`, c.second()-30, "1")
+		c.wantResponse(http.StatusOK, "kube-state-metrics has not reported it", instantPath, "query", "kube_service_info")
 		c.wantRules(map[string]string{"KubePodCrashLooping": "ok firing", "Gauge": "ok firing"})
 	}, func(c *churn) {
 		c.monitor(trustedNamespace, "states", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true}]}`)

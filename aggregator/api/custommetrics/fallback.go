@@ -60,6 +60,8 @@ func (r *request) checkFallback(ctx context.Context, m candidate) error {
 	return query.Errorf(query.Incomplete, text, r.metric)
 }
 
+// hasHadOwnSeries ignores missing data, because any lost node would block shared series for a day. The result is wrong only if the
+// exporter's node has died without a copy, the aggregator has restarted since, and a shared series has the same name.
 func (r *request) hasHadOwnSeries(ctx context.Context, m candidate) (bool, error) {
 	m.isShared = false
 	text := fmt.Sprintf("group(present_over_time(%s[%v]))", r.matchersFor(m).Selector(""), prommodel.Duration(ownReach))

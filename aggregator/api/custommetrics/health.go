@@ -36,7 +36,7 @@ type target struct {
 	interval time.Duration
 	// inWindow counts the scrapes that have succeeded within the window.
 	inWindow int
-	// hasOlderTarget is set if a target of its workload was scraped before the window, and has responded in it until this one began.
+	// hasOlderTarget is set if a target of its workload was scraped before the window, and has responded in it until a newer one began.
 	hasOlderTarget bool
 }
 
@@ -77,8 +77,12 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 		}
 		all = append(all, t)
 	}
+	isUnbroken := map[routing.Workload]bool{}
+	for _, t := range all {
+		isUnbroken[t.Workload] = isUnbroken[t.Workload] || olderUntil[t.Workload] >= ago(t.age)
+	}
 	for i := range all {
-		all[i].hasOlderTarget = olderUntil[all[i].Workload] >= ago(all[i].age)
+		all[i].hasOlderTarget = isUnbroken[all[i].Workload]
 	}
 	return all, nil
 }

@@ -1,6 +1,7 @@
 package monitors
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,8 +35,9 @@ func isReplaced(name string, labels map[string]string, trusted bool) bool {
 // reports on all objects would cost an agent much in a large cluster, and exceed its limits. Such an installation lists
 // Deployments and nodes, or has a shard for the pods alone.
 func limitsStateMetrics(args []string) bool {
-	if valueOfFlag(args, "--metric-allowlist") != "" {
-		return true
+	if allowed := valueOfFlag(args, "--metric-allowlist"); allowed != "" {
+		hasStatesOfPods, err := regexp.MatchString(strings.ReplaceAll(allowed, ",", "|"), "kube_pod_status_phase")
+		return err == nil && !hasStatesOfPods
 	}
 	resources := valueOfFlag(args, "--resources")
 	kinds := strings.Split(resources, ",")

@@ -46,6 +46,7 @@ func TestOnlyALimitedKubeStateMetricsIsScraped(t *testing.T) {
 		"--resources=pods --node=$(NODE_NAME)":                                        false,
 		"--metric-annotations-allowlist=namespaces=[*]":                               false,
 		"--resources=namespaces,pods,services":                                        true,
+		"--metric-allowlist=kube_pod_.+,kube_ingress_info":                            false,
 		"--resources ingresses":                                                       true,
 		"--resources=deployments,nodes --metric-allowlist=kube_.+_annotations":        true,
 	} {

@@ -175,7 +175,7 @@ func (r *reader) readSnapshot(ctx context.Context, into *snapshot) (coverage.Cov
 
 // readHistory adds up the period. It omits the pods without a node, which occupy nothing.
 func (r *reader) readHistory(ctx context.Context) (*totals, coverage.Coverage, error) {
-	op := &capacity.History{Grid: r.Grid, Label: r.NodeLabel}
+	op := &capacity.History{Grid: r.Grid, Label: r.NodeLabel, Packed: true}
 	if !r.withNodes {
 		op.Step = 0
 		op.Label = ""

@@ -19,7 +19,7 @@ func (s *Source) Revisions(ctx context.Context, q apiv1.WorkloadRequest) (_ []ap
 		return nil, covered, err
 	}
 	f := podlog.Scheduled(podlog.Filter(q.Namespace, q.From, q.To))
-	op := &workload.Usage{Period: f.Period, NoSamples: true}
+	op := &workload.Usage{Period: f.Period, NoSamples: true, Packed: true}
 	var g group
 	err := s.Run(ctx, f, q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (_ bool, err error) {
 		g.revisions = map[string]*workload.Record{}

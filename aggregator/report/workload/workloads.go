@@ -53,7 +53,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 		return nil, err
 	}
 	f := podlog.Filter(q.Namespace, q.From, q.To)
-	op := &workload.Usage{Period: f.Period}
+	op := &workload.Usage{Period: f.Period, Packed: true}
 	// Unscheduled pods count only at the end of the period.
 	end := min(q.To, time.Now().Unix())
 	pending := podlog.Filter(q.Namespace, end, end)

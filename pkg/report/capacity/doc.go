@@ -2,5 +2,5 @@
 // allocatable resources.
 //
 // [History] covers a period, and reads the node's samples and its change log. [Occupancy] covers one second, and reads
-// only the log. Each yields one record of JSON for a node, so the size of a result does not depend on the turnover of pods.
+// only the log. Each yields one record for a node, so the size of a result does not depend on the turnover of pods.
 package capacity

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -23,6 +24,8 @@ type History struct {
 	Grid
 	// Label, if not empty, is the label of the node whose value is returned.
 	Label string `json:"label,omitempty"`
+	// Packed requests the record in binary. Older agents ignore it, and return JSON.
+	Packed bool `json:"packed,omitempty"`
 }
 
 // A HistoryRecord is the result of [History] for one node. All its amounts are products with seconds.
@@ -68,16 +71,23 @@ func (h *History) Run(s *state.Source, f *state.Filter, yield func([]byte) error
 	for i, used := range sums.record.Used { // Fractions would double the size of the record.
 		sums.record.Used[i] = Amounts{math.Round(used[CPU]), math.Round(used[Memory])}
 	}
-	if err := yieldJSON(sums.record, yield); err != nil {
+	if err := h.yieldRecord(&sums.record, yield); err != nil {
 		return err
 	}
 	return unreadable
 }
 
-// Read decodes a record of the operation.
+func (h *History) yieldRecord(r *HistoryRecord, yield func([]byte) error) error {
+	if h.Packed {
+		return yield(r.pack())
+	}
+	return yieldJSON(*r, yield)
+}
+
+// Read decodes a record of the operation, in binary or in JSON.
 func (h *History) Read(encoded []byte) (*HistoryRecord, error) {
 	r := new(HistoryRecord)
-	if err := json.Unmarshal(encoded, r); err != nil {
+	if err := r.decode(encoded); err != nil {
 		return nil, err
 	}
 	for _, curve := range [][]Amounts{r.Allocatable, r.Requested, r.Used} {
@@ -88,6 +98,13 @@ func (h *History) Read(encoded []byte) (*HistoryRecord, error) {
 	r.Watched = period.Of(r.Watched...)
 	r.Sampled = period.Of(r.Sampled...)
 	return r, nil
+}
+
+func (r *HistoryRecord) decode(b []byte) error {
+	if len(b) > 0 && b[0] == packedMark {
+		return r.unpack(b[1:])
+	}
+	return json.Unmarshal(b, r)
 }
 
 func yieldJSON[T HistoryRecord | OccupancyRecord](record T, yield func([]byte) error) error {
@@ -186,19 +203,37 @@ func (s *summer) noteSampled(series *query.RunSeries) {
 // addUsage adds the samples of one pod in one block. A sample stands for its whole slot.
 func (s *summer) addUsage(series *query.RunSeries) {
 	s.noteSampled(series)
-	perUnit := Amounts{CPU: 1 / nanocores, Memory: 1}
 	var total Amounts
-	for _, run := range series.Runs {
-		for i := range run.Len {
-			var used Amounts
-			for resource := range used {
-				if run.HasColumn(resource) {
-					used[resource] = float64(run.Column(resource)[i]) * perUnit[resource]
-				}
-			}
-			slot := period.Period{From: run.Slot(i), To: run.Slot(i + 1)}
-			total = total.Plus(s.add(s.record.Used, slot, used))
+	for _, rest := range series.Runs {
+		for rest.Len > 0 {
+			run := rest.Slice(0, s.slotsOfOneStep(&rest))
+			rest = rest.Slice(run.Len, rest.Len)
+			during := period.Period{From: run.From, To: run.End()}
+			total = total.Plus(s.add(s.record.Used, during, meanUsage(&run)))
 		}
 	}
 	s.record.Namespaces[series.Namespace] = s.record.Namespaces[series.Namespace].Plus(Total{Used: total})
+}
+
+// slotsOfOneStep returns how many of the first slots of a run lie wholly in the same step of the period. It returns 1 if
+// the first slot does not.
+func (s *summer) slotsOfOneStep(run *chunk.Run) int {
+	if run.From < s.From {
+		return 1
+	}
+	end := min(s.To, run.End())
+	if s.Step > 0 {
+		end = min(end, (run.From/s.Step+1)*s.Step)
+	}
+	return int(max(1, (end-run.From)/run.Interval))
+}
+
+func meanUsage(run *chunk.Run) (mean Amounts) {
+	perUnit := Amounts{CPU: 1 / nanocores, Memory: 1}
+	for resource := range mean {
+		if run.HasColumn(resource) {
+			mean[resource] = chunk.Sum(run.Column(resource)) / float64(run.Len) * perUnit[resource]
+		}
+	}
+	return mean
 }

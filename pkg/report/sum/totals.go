@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/packed"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
@@ -98,14 +99,14 @@ const entryBytes, pointBytes, valueBytes = 128, 32, 8
 // It does not panic on any input, and does not retain the record. After an
 // error, t is unchanged.
 func (t *Totals) Add(encoded []byte) (grown int, err error) {
-	d := decoder{b: encoded}
-	namespace := d.name()
+	d := packed.NewDecoder(encoded)
+	namespace := d.Text()
 	var pods []string
-	for n := d.number(uint64(len(encoded))); n > 0 && d.err == nil; n-- {
-		pods = append(pods, d.name())
+	for n := d.Len(1); n > 0 && !d.Failed(); n-- {
+		pods = append(pods, d.Text())
 	}
-	d.spans(&t.record, &t.query)
-	if d.err != nil || namespace == "" {
+	t.record.readSpans(&d, &t.query)
+	if d.Failed() || namespace == "" {
 		return 0, errCorrupt
 	}
 	total := t.byName[namespace]

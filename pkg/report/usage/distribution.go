@@ -175,7 +175,7 @@ func (d *Distribution) read(b []byte) (rest []byte, err error) {
 			return nil, err
 		}
 		bucket += gap
-		d.span(int(bucket), int(bucket)+1)
+		d.span(int(bucket), max(int(bucket), bucketOf(d.Highest))+1) // The first call allocates all buckets.
 		d.count(int(bucket), uint32(n))
 	}
 	return b, err

@@ -140,14 +140,21 @@ func (r *Record) Merge(o *Record) {
 	}
 }
 
-// ReadRecord decodes a record of [Usage].
+// ReadRecord decodes a record of [Usage], in binary or in JSON. The result does not refer to b.
 func ReadRecord(b []byte) (*Record, error) {
 	r := new(Record)
-	if err := json.Unmarshal(b, r); err != nil {
+	if err := r.decode(b); err != nil {
 		return nil, fmt.Errorf("decode the summary of a workload: %w", err)
 	}
 	if slices.Contains(r.Containers, nil) || min(r.Pods, r.Ended, r.Completed, r.Guessed) < 0 || (r.Spec == nil) != (r.Unseen != Pattern{}) {
 		return nil, errors.New("the summary of a workload is inconsistent")
 	}
 	return r, nil
+}
+
+func (r *Record) decode(b []byte) error {
+	if len(b) > 0 && b[0] == packedMark {
+		return r.unpack(b[1:])
+	}
+	return json.Unmarshal(b, r)
 }

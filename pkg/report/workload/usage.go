@@ -29,6 +29,8 @@ type Usage struct {
 	period.Period
 	// NoSamples summarizes only the states.
 	NoSamples bool `json:"noSamples,omitempty"`
+	// Packed requests the records in binary. Older agents ignore it, and return JSON.
+	Packed bool `json:"packed,omitempty"`
 }
 
 // Samples returns the query for the samples of the period.
@@ -38,7 +40,7 @@ func (u *Usage) Samples(f *state.Filter) model.Query {
 	return q
 }
 
-// Run yields each [Record] as JSON. If some samples are unreadable, it yields the records and then
+// Run yields each [Record]. If some samples are unreadable, it yields the records and then
 // returns the error.
 func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) error {
 	if u.From > u.To || u.From < -maxTime || u.To > maxTime {
@@ -57,7 +59,7 @@ func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) 
 		_, unreadable = blocks.Read(s.Chunks(j.query), j.addSeries)
 	}
 	for _, r := range j.records {
-		b, err := json.Marshal(r)
+		b, err := u.encode(r)
 		if err == nil {
 			err = yield(b)
 		}
@@ -66,6 +68,13 @@ func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) 
 		}
 	}
 	return unreadable
+}
+
+func (u *Usage) encode(r *Record) ([]byte, error) {
+	if u.Packed {
+		return r.pack(nil), nil
+	}
+	return json.Marshal(r)
 }
 
 // A join assigns the pods and samples of one log to records.

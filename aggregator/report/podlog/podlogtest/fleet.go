@@ -141,7 +141,7 @@ func (p *Pod) Uses(t testing.TB, container string, from, n int64, value uint64) 
 		p.fleet.Chunks = map[string][][]byte{}
 	}
 	for slot := from; slot < from+60*n; slot += 60 {
-		b := chunk.NewBuilder(chunk.Header{Pod: model.PodRef{Namespace: "shop", Name: p.Name, UID: p.UID}, Block: model.BlockOf(slot), Resolution: time.Minute})
+		b := chunk.NewBuilder(chunk.Header{Pod: model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.UID}, Block: model.BlockOf(slot), Resolution: time.Minute})
 		s := model.Sample{Name: container, Start: from}
 		s.Set(model.CPU, value*1_000_000)
 		s.Set(model.WorkingSet, value*mebibyte)

@@ -51,37 +51,37 @@ func (d *Discovery) Sighting(namespace, name string) (Sighting, bool) {
 		return s, found
 	}
 	p := ns.pods[name]
-	return Sighting{First: p.seen, Selected: ns.selects(p)}, true
-}
-
-func (ns *namespace) selects(p *pod) bool {
-	return slices.ContainsFunc(ns.bindings, func(b monitor.Binding) bool { return b.Selects(p.Pod) })
+	return Sighting{First: p.seen.time(), Selected: p.isSelectedBy(ns.bindings)}, true
 }
 
 // noteDeletion records the end of a pod. The caller holds d.mu.
 func (d *Discovery) noteDeletion(ns *namespace, p *pod) {
-	key := podKey{p.Namespace, p.Name}
-	s := Sighting{First: p.seen, Selected: ns.selects(p), deleted: time.Now()}
+	key := podKey{ns.name, p.Name}
+	s := Sighting{First: p.seen.time(), Selected: p.isSelectedBy(ns.bindings), deleted: time.Now()}
 	if namesake, ok := d.deleted[key]; ok { // The agent's reports do not distinguish them.
 		s.First = namesake.First
 	}
 	d.deleted[key] = s
-	if s.Selected && time.Since(p.seen) < glimpse {
+	if s.Selected && time.Since(p.seen.time()) < glimpse {
 		d.revise(nil)
-		d.glimpses[p.Node] = time.Now()
+		d.glimpses[p.Outline().Node] = time.Now()
 	}
 }
 
 // noteDepartures records the targets that a stopping pod loses with its next results. The caller holds d.mu.
 func (d *Discovery) noteDepartures(p *pod, next []monitor.Result) {
-	// The pod of a StatefulSet may return at once, with the same labels. A late stale marker would then hide its new samples.
-	if p.isAssigned() || p.ControllerKind == "StatefulSet" {
+	if p.host == nil {
 		return
 	}
-	for _, r := range p.results {
+	controller := p.Outline().ControllerKind
+	// The pod of a StatefulSet may return at once, with the same labels. A late stale marker would then hide its new samples.
+	if p.host.isAssigned() || controller == "StatefulSet" {
+		return
+	}
+	for _, r := range p.host.results {
 		hasPool := func(other monitor.Result) bool { return other.Pool.Name == r.Pool.Name && other.Target != nil }
 		if r.Target != nil && !slices.ContainsFunc(next, hasPool) {
-			d.departures[p.home] = append(d.departures[p.home], departure{r.Target, time.Now(), p.ControllerKind == "DaemonSet"})
+			d.departures[p.host.home] = append(d.departures[p.host.home], departure{r.Target, time.Now(), controller == "DaemonSet"})
 		}
 	}
 }
@@ -110,18 +110,18 @@ func (ns *namespace) successorScrape(removed *targets.Target) (last time.Time) {
 		return last
 	}
 	for _, p := range ns.pods {
-		isNew := time.Since(p.started) < removed.Interval+targets.DeliveredWithin+overlap
+		isNew := time.Since(p.started.time()) < removed.Interval+targets.DeliveredWithin+overlap
 		if !isNew || targets.WorkloadOf(p.Name) != workload {
 			continue
 		}
-		for _, r := range p.results {
+		for _, r := range p.results() {
 			t := r.Target
 			// A successor with the same instance continues the series, and a later stale marker would end them again.
 			succeeds := t != nil && t.Pool == removed.Pool && targets.InstanceOf(t.Labels) != targets.InstanceOf(removed.Labels)
 			if !succeeds {
 				continue
 			}
-			scraped := targets.NextScrape(t.ID(), t.Interval, p.started.Add(targets.DeliveredWithin)).Add(overlap)
+			scraped := targets.NextScrape(t.ID(), t.Interval, p.started.time().Add(targets.DeliveredWithin)).Add(overlap)
 			if scraped.After(last) {
 				last = scraped
 			}

@@ -116,13 +116,6 @@ type object struct {
 	replaced bool
 }
 
-type pod struct {
-	*monitor.Pod
-	host
-	// seen is when the pod was first seen. started is when it appeared or last became ready, and is zero for the first list.
-	seen, started time.Time
-}
-
 // New returns a discovery without objects. It has no targets until [Discovery.Run].
 func New(cfg Config, log *slog.Logger) *Discovery {
 	d := &Discovery{
@@ -166,72 +159,6 @@ func (d *Discovery) Observe(serial uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.serial = max(d.serial, serial)
-}
-
-// SetPod adds or replaces a pod.
-func (d *Discovery) SetPod(p *monitor.Pod) { d.change(func() { d.setPod(p) }) }
-
-func (d *Discovery) setPod(p *monitor.Pod) {
-	ns := d.namespace(p.Namespace)
-	old := ns.pods[p.Name]
-	switch {
-	case old != nil && reflect.DeepEqual(old.Pod, p):
-		return
-	case old != nil && old.UID == p.UID && old.Node == p.Node && old.IP == p.IP:
-		if p.Ready && !old.Ready {
-			old.started = time.Now()
-		}
-		old.Pod = p // It keeps its targets until it is evaluated.
-	default:
-		d.deletePod(ns, p.Name)
-		added := &pod{Pod: p, host: host{namespace: p.Namespace, name: p.Name, home: p.Node, created: p.Created}, seen: time.Now()}
-		if d.watches.of(Pods).listed {
-			added.started = added.seen
-		}
-		ns.pods[p.Name] = added
-	}
-	ns.notePod(p)
-	ns.changedPods[p.Name] = true
-}
-
-// DeletePod removes a pod, if it exists.
-func (d *Discovery) DeletePod(namespace, name string) {
-	d.change(func() { d.deletePod(d.namespace(namespace), name) })
-}
-
-func (d *Discovery) deletePod(ns *namespace, name string) {
-	if p := ns.pods[name]; p != nil {
-		d.noteDeletion(ns, p)
-		d.noteDepartures(p, nil)
-		d.setResults(&p.host, nil)
-		d.setGuessed(&p.host, nil)
-		ns.notePod(p.Pod)
-		delete(ns.pods, name)
-		delete(ns.changedPods, name)
-		delete(d.initial, p)
-	}
-}
-
-// ReplacePods replaces all pods.
-func (d *Discovery) ReplacePods(all []*monitor.Pod) {
-	d.change(func() {
-		listed := map[*pod]bool{}
-		for _, p := range all {
-			d.setPod(p)
-			listed[d.namespaces[p.Namespace].pods[p.Name]] = true
-		}
-		for _, ns := range d.namespaces {
-			for name, p := range ns.pods {
-				if !listed[p] {
-					d.deletePod(ns, name)
-				}
-			}
-		}
-		d.watches.setListed(Pods)
-		if d.podsListed.IsZero() {
-			d.podsListed = time.Now()
-		}
-	})
 }
 
 // SetService adds or replaces a Service.

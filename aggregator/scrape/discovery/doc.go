@@ -4,6 +4,7 @@
 // turns. So the monitors of a tenant delay neither a watch nor, for long, the targets of other namespaces.
 //
 //	discovery.go  the objects
+//	pods.go       the record of each pod
 //	watches.go    the state of their watches
 //	evaluate.go   from changed objects to the targets of pods
 //	externals.go  the targets without a pod

@@ -105,6 +105,7 @@ func (d *Discovery) endRound() (more bool) {
 	}
 	d.forgetDeparted()
 	if !d.settled && d.initial != nil && len(d.initial) == 0 {
+		d.initial = map[*pod]bool{} // An emptied map keeps its memory.
 		d.settled = !d.awaitsKeys() || time.Since(d.listedAt) >= awaitKeys
 	}
 	return more
@@ -243,14 +244,18 @@ func (d *Discovery) bind(ns *namespace) {
 	for _, b := range slices.Concat(ns.bindings, ns.guessBindings) {
 		differences[b]++
 	}
+	var changed []monitor.Binding
 	for b, difference := range differences {
-		if difference == 0 {
-			continue
+		if difference != 0 {
+			changed = append(changed, b)
 		}
-		for name, p := range ns.pods {
-			if !ns.changedPods[name] && b.Selects(p.Pod) {
-				ns.changedPods[name] = true
-			}
+	}
+	if len(changed) == 0 {
+		return
+	}
+	for name, p := range ns.pods {
+		if !ns.changedPods[name] && p.isSelectedBy(changed) {
+			ns.changedPods[name] = true
 		}
 	}
 }
@@ -285,14 +290,17 @@ func (d *Discovery) evaluatePod(ns *namespace) bool {
 		break
 	}
 	if p == nil {
+		ns.changedPods = map[string]bool{} // An emptied map keeps its memory.
 		d.mu.Unlock()
 		return false
 	}
-	object := *p.Pod
-	object.Zone = d.fleet.Node(p.Node).Zone
+	compact := p.CompactPod
+	object := compact.Outline()
+	object.Zone = d.fleet.Node(object.Node).Zone
 	bindings, guessBindings := ns.bindings, ns.guessBindings
 	d.mu.Unlock()
 
+	object.Containers = compact.Containers()
 	var results, guessed []monitor.Result
 	d.guard(ns.name, func() {
 		results = monitor.TargetsOf(&object, bindings)
@@ -303,12 +311,11 @@ func (d *Discovery) evaluatePod(ns *namespace) bool {
 	defer d.mu.Unlock()
 	delete(d.initial, p)
 	if ns.pods[object.Name] == p {
-		if p.Leaving {
+		if p.Outline().Leaving {
 			d.noteDepartures(p, results)
 		}
-		d.setResults(&p.host, results)
-		d.setGuessed(&p.host, guessed)
-		if object.Zone != d.fleet.Node(p.Node).Zone {
+		d.setPodResults(p, results, guessed)
+		if object.Zone != d.fleet.Node(object.Node).Zone {
 			ns.changedPods[p.Name] = true
 		}
 	}

@@ -123,13 +123,13 @@ func (d *Discovery) setNodeAddresses(addresses map[string]bool) {
 }
 
 // notePod marks the work for a pod that has come, changed or gone.
-func (ns *namespace) notePod(p *monitor.Pod) {
-	ns.externalsChanged = ns.externalsChanged || p.IsAPIServer()
+func (ns *namespace) notePod(p *pod) {
+	ns.externalsChanged = ns.externalsChanged || p.isAPIServer()
 }
 
 func (ns *namespace) runsAPIServer() bool {
 	for _, p := range ns.pods {
-		if p.IsAPIServer() {
+		if p.isAPIServer() {
 			return true
 		}
 	}

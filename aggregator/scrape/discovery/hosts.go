@@ -55,7 +55,7 @@ func (d *Discovery) TargetsOf(namespace, pod string) (all []*targets.Target) {
 	if ns == nil || ns.pods[pod] == nil {
 		return nil
 	}
-	for _, r := range ns.pods[pod].results {
+	for _, r := range ns.pods[pod].results() {
 		if r.Target != nil {
 			all = append(all, r.Target)
 		}

@@ -159,8 +159,8 @@ func (d *Discovery) reviseUsersOf(namespace string) {
 		return
 	}
 	for _, p := range ns.pods {
-		if p.on != nil {
-			p.on.revision = d.revision
+		if p.host != nil && p.host.on != nil {
+			p.host.on.revision = d.revision
 		}
 	}
 }

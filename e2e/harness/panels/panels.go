@@ -2,11 +2,13 @@
 package panels
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +27,8 @@ type Query struct {
 	Panel   string // its title
 	Expr    string
 	Instant bool
+	// MaxPoints is the panel's option "Max data points", or 0 if it has none.
+	MaxPoints int
 }
 
 // Read returns the queries of the dashboards in some files, for one value of the variable namespace.
@@ -37,8 +41,9 @@ func Read(namespace string, files ...string) ([]Query, error) {
 		}
 		var dashboard struct {
 			Panels []struct {
-				Title   string
-				Targets []Query
+				Title         string
+				MaxDataPoints int
+				Targets       []Query
 			}
 		}
 		if err := json.Unmarshal(text, &dashboard); err != nil {
@@ -46,7 +51,7 @@ func Read(namespace string, files ...string) ([]Query, error) {
 		}
 		for _, panel := range dashboard.Panels {
 			for _, q := range panel.Targets {
-				queries = append(queries, Query{panel.Title, strings.ReplaceAll(q.Expr, "$namespace", namespace), q.Instant})
+				queries = append(queries, Query{panel.Title, strings.ReplaceAll(q.Expr, "$namespace", namespace), q.Instant, panel.MaxDataPoints})
 			}
 		}
 	}
@@ -56,23 +61,39 @@ func Read(namespace string, files ...string) ([]Query, error) {
 // A Range is the period that a dashboard shows.
 type Range struct {
 	Length time.Duration
-	// Step is Grafana's choice for a panel that is 900 pixels wide.
+	// Step is Grafana's choice for a panel that is 900 pixels wide, and has no [Query.MaxPoints].
 	Step time.Duration
+}
+
+// StepOf returns the step that Grafana chooses for a query.
+func (r Range) StepOf(q Query) time.Duration {
+	if q.MaxPoints == 0 {
+		return r.Step
+	}
+	return max(scrapeInterval, roundInterval(r.Length/time.Duration(q.MaxPoints)))
+}
+
+// roundInterval returns the nearest of Grafana's intervals, up to an hour.
+func roundInterval(exact time.Duration) time.Duration {
+	const s, m = time.Second, time.Minute
+	intervals := []time.Duration{10 * s, 15 * s, 20 * s, 30 * s, m, 2 * m, 5 * m, 10 * m, 15 * m, 20 * m, 30 * m, time.Hour}
+	return slices.MinFunc(intervals, func(a, b time.Duration) int { return cmp.Compare((a - exact).Abs(), (b - exact).Abs()) })
 }
 
 // Request returns the route below /api/v1/ and the parameters with which Grafana sends q.
 func (r Range) Request(q Query, now time.Time) (route string, params url.Values) {
+	step := r.StepOf(q)
 	// Grafana's minimum is four slots. The stores need two samples of the network, which is read once a minute.
-	rateInterval := fmt.Sprintf("%.0fs", (max(r.Step, 2*time.Minute) + scrapeInterval).Seconds())
+	rateInterval := fmt.Sprintf("%.0fs", (max(step, 2*time.Minute) + scrapeInterval).Seconds())
 	params = url.Values{"query": {strings.ReplaceAll(q.Expr, "$__rate_interval", rateInterval)}}
 	if q.Instant {
 		params.Set("time", fmt.Sprint(now.Unix()))
 		return "query", params
 	}
-	end := now.Truncate(r.Step)
+	end := now.Truncate(step)
 	params.Set("start", fmt.Sprint(end.Add(-r.Length).Unix()))
 	params.Set("end", fmt.Sprint(end.Unix()))
-	params.Set("step", fmt.Sprint(r.Step.Seconds()))
+	params.Set("step", fmt.Sprint(step.Seconds()))
 	return "query_range", params
 }
 

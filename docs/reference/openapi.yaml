@@ -206,8 +206,7 @@ components:
       schema:
         type: string
     sort:
-      description: Sort by the newest value, the highest first. Workloads are sorted
-        by their containers' highest `p95`.
+      description: Sort by the newest value, the highest first.
       example: cpu
       in: query
       name: sort
@@ -351,6 +350,29 @@ components:
       in: query
       name: workload
       schema:
+        type: string
+    workload-limit:
+      description: Return at most this many workloads, up to 10000. With `sort` or
+        `q`, the default is 100. It is required for a list of more than 50000 containers.
+      example: 10
+      in: query
+      name: limit
+      schema:
+        maximum: 10000
+        minimum: 1
+        type: integer
+    workload-sort:
+      description: Sort by the containers' highest `p95`, or by the sum of their `unused`,
+        the highest first.
+      example: unusedCpu
+      in: query
+      name: sort
+      schema:
+        enum:
+        - cpu
+        - memory
+        - unusedCpu
+        - unusedMemory
         type: string
   responses:
     Error:
@@ -3985,6 +4007,10 @@ components:
     Workloads:
       description: The requests, limits and usage of workloads.
       properties:
+        continue:
+          description: The parameter `continue` of the next [page](../api.md#pages).
+            It is absent on the last one.
+          type: string
         coverage:
           $ref: '#/components/schemas/Coverage'
         namespaces:
@@ -4713,11 +4739,12 @@ paths:
       - $ref: '#/components/parameters/window'
       - $ref: '#/components/parameters/start'
       - $ref: '#/components/parameters/end'
-      - $ref: '#/components/parameters/sort'
-      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/workload-sort'
+      - $ref: '#/components/parameters/workload-limit'
       - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:
@@ -4745,11 +4772,12 @@ paths:
       - $ref: '#/components/parameters/window'
       - $ref: '#/components/parameters/start'
       - $ref: '#/components/parameters/end'
-      - $ref: '#/components/parameters/sort'
-      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/workload-sort'
+      - $ref: '#/components/parameters/workload-limit'
       - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:
@@ -4787,11 +4815,12 @@ paths:
       - $ref: '#/components/parameters/window'
       - $ref: '#/components/parameters/start'
       - $ref: '#/components/parameters/end'
-      - $ref: '#/components/parameters/sort'
-      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/continue'
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/workload-sort'
+      - $ref: '#/components/parameters/workload-limit'
       - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:

@@ -54,10 +54,10 @@ func parameters() []parameter {
 		{"name", "event", typed("string"), "data-0", "Return only the events of the objects with this name, of any kind."},
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](responses.md#event), separated by commas."},
 		{"workload", "pod event top problem health", typed("string"), "Deployment/cart", "Return only the pods, events, problems or health of the workload with this kind and name. Agents refuse it."},
-		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
-		{"limit", "node pod workload event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+		{"sort", "node pod", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first."},
+		{"limit", "node pod event problem health volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
 			". With `sort` or `q`, and for events, problems, health and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items, or estimates them if `totalIsEstimate` is true."},
-		{"continue", "node pod", typed("string"), "", "Return the [page](../api.md#pages) that follows the response with this `continue`. Only `limit`, `partial` and `timeout` may change between pages."},
+		{"continue", "node pod workload", typed("string"), "", "Return the [page](../api.md#pages) that follows the response with this `continue`. Only `limit`, `partial` and `timeout` may change between pages."},
 		{"q", series + " workload top health", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
 		{"partial", all + " capacity problem health growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did. Both fail if the period ends before the history."},
 		{"timeout", all + " capacity problem health growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
@@ -78,14 +78,19 @@ func parameters() []parameter {
 		{"namespace", "capacity", typed("string"), "shop", "Return only the hours of this namespace, and no nodes."},
 		{"node", "capacity", typed("string"), "node-1", "Count only this node and its pods. The result then has no `fit`."},
 		{"history", "capacity", object{"type": "boolean", "default": true}, false, "With `false`, return only the end of the period, without points, means, a trend or hours. For the present, that needs no agent."},
+		{"sort", "workload", object{"type": "string", "enum": []string{"cpu", "memory", "unusedCpu", "unusedMemory"}}, "unusedCpu",
+			"Sort by the containers' highest `p95`, or by the sum of their `unused`, the highest first."},
+		{"limit", "workload", object{"type": "integer", "minimum": 1, "maximum": MaxWorkloadLimit}, 10, "Return at most this many workloads, up to " + strconv.Itoa(MaxWorkloadLimit) +
+			". With `sort` or `q`, the default is " + strconv.Itoa(defaultLimit) + ". It is required for a list of more than " + strconv.Itoa(maxUnpagedContainers) + " containers."},
 		{"lowerLimits", "workload", flag, true, "Also recommend lower memory limits, and limits for containers that have none."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}
 }
 
-// id is unique, although the top and capacity routes give some names another meaning.
+// id is unique, although the top, capacity and workload routes give some names another meaning.
 func (p parameter) id() string {
-	if p.on == "top" || p.on == "capacity" {
+	isOfWorkloadOrder := p.on == "workload" && (p.name == "sort" || p.name == "limit")
+	if p.on == "top" || p.on == "capacity" || isOfWorkloadOrder {
 		return p.on + "-" + p.name
 	}
 	return p.name
@@ -238,6 +243,7 @@ func schemas(t *testing.T) object {
 	pods["properties"].(object)["stateError"] = text
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
+	workloads["properties"].(object)["continue"] = text
 	workloads["properties"].(object)["trafficWarnings"] = array(text)
 	workloads["properties"].(object)["trafficFailed"] = described(object{"type": "boolean"}, "Whether reading the traffic has failed, so that another request may succeed.")
 	growing := schemaOf(reflect.TypeFor[GrowthList]())["properties"].(object)

@@ -37,13 +37,17 @@ type token struct {
 
 // hashRequest returns the hash of the parameters that all pages of a list must share.
 func hashRequest(q *query.Request, v url.Values) [8]byte {
+	if q.Pods {
+		return hashList("pod/"+q.Namespace, v)
+	}
+	return hashList("node", v)
+}
+
+// hashList is like hashRequest for the list with some path.
+func hashList(list string, v url.Values) [8]byte {
 	v = maps.Clone(v)
 	for _, name := range []string{"continue", "limit", "partial", "timeout"} {
 		v.Del(name)
-	}
-	list := "node"
-	if q.Pods {
-		list = "pod/" + q.Namespace
 	}
 	sum := sha256.Sum256([]byte(list + "?" + v.Encode()))
 	return [8]byte(sum[:])
@@ -99,6 +103,10 @@ func (a *response) nextToken() string {
 		t.From = cmp.Or(a.Slot, a.request.To)
 		t.To = t.From
 	}
+	return t.encode()
+}
+
+func (t token) encode() string {
 	b, _ := json.Marshal(t) // cannot fail for this type
 	return base64.RawURLEncoding.EncodeToString(b)
 }

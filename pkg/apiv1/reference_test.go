@@ -105,7 +105,8 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 				continue
 			}
 			replaces := func(o parameter) bool { return namesake(o) && o.appliesTo(route) }
-			if !p.appliesTo(route) && slices.ContainsFunc(parameters(), replaces) {
+			isOfWorkloads := p.on == "workload" && slices.ContainsFunc(parameters(), namesake)
+			if !p.appliesTo(route) && (isOfWorkloads || slices.ContainsFunc(parameters(), replaces)) {
 				continue
 			}
 			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node", "unsampled"}, p.name)

@@ -3,7 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/spreadsheet"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -27,7 +25,7 @@ const (
 )
 
 // workloadParameters lists the valid parameters of the workload routes.
-var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q", "partial", "timeout", "format", "lowerLimits"}
+var workloadParameters = []string{"window", "start", "end", "sort", "limit", "continue", "q", "partial", "timeout", "format", "lowerLimits"}
 
 // workloads serves the requests and usage of containers, grouped by workload.
 func (h *handler) workloads(c *gin.Context) {
@@ -36,10 +34,10 @@ func (h *handler) workloads(c *gin.Context) {
 		return
 	}
 	values, err := parseQuery(c)
-	var p params
+	var p workloadParams
 	lowerLimits := values.Get("lowerLimits") == "true"
 	if err == nil {
-		p, err = parseWorkloads(values, h.cfg)
+		p, err = parseWorkloads(values, h.cfg, c.Param("namespace"))
 	}
 	if err != nil {
 		writeError(c.Writer, err, nil)
@@ -69,7 +67,11 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
-	total := p.choice.chooseWorkloads(a)
+	page, err := p.chooseWorkloads(a)
+	if err != nil {
+		writeError(c.Writer, err, nil)
+		return
+	}
 	c.Header("Vary", "Accept")
 	if asCSV {
 		defer h.begin(c, "text/csv; charset=utf-8")()
@@ -79,6 +81,7 @@ func (h *handler) workloads(c *gin.Context) {
 	writeJSON(h, c, struct {
 		Workloads  []Workload     `json:"workloads"`
 		Total      int            `json:"total"`
+		Continue   string         `json:"continue,omitempty"`
 		Sum        Sum            `json:"sum"`
 		Namespaces []NamespaceSum `json:"namespaces,omitempty"`
 		Guessed    int            `json:"podsGuessed,omitempty"`
@@ -87,20 +90,31 @@ func (h *handler) workloads(c *gin.Context) {
 		Throttling string         `json:"throttlingUnknown,omitempty"`
 		Traffic    []string       `json:"trafficWarnings,omitempty"`
 		Failed     bool           `json:"trafficFailed,omitempty"`
-	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown, a.TrafficWarnings, a.TrafficFailed}, &a.Coverage)
+	}{a.Workloads, page.total, p.nextToken(page), a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown, a.TrafficWarnings, a.TrafficFailed}, &a.Coverage)
 }
 
-func parseWorkloads(v url.Values, cfg Config) (params, error) {
+// workloadParams holds the parsed parameters of a workload route.
+type workloadParams struct {
+	params
+	sort workloadSort
+}
+
+func parseWorkloads(v url.Values, cfg Config, namespace string) (none workloadParams, _ error) {
 	if err := checkNames(v, workloadParameters); err != nil {
-		return params{}, err
+		return none, err
 	}
 	if format := v.Get("format"); v.Has("format") && format != "json" && format != "csv" {
-		return params{}, invalidParameter("format", "%q is neither json nor csv", format)
+		return none, invalidParameter("format", "%q is neither json nor csv", format)
 	}
 	for _, value := range v["lowerLimits"] {
 		if _, err := parseBool(value); err != nil {
-			return params{}, invalidParameter("lowerLimits", "%v", err)
+			return none, invalidParameter("lowerLimits", "%v", err)
 		}
+	}
+	request := hashList("workload/"+namespace, v)
+	sort, limit, err := parseWorkloadOrder(v)
+	if err != nil {
+		return none, err
 	}
 	v.Del("format")
 	v.Del("lowerLimits")
@@ -108,34 +122,16 @@ func parseWorkloads(v url.Values, cfg Config) (params, error) {
 		v.Set("window", strconv.FormatInt(cfg.retention().WorkloadSeconds, 10))
 	}
 	cfg.Timeout = max(cfg.Timeout, workloadTimeout)
-	return parseParams(v, cfg, time.Now(), false)
-}
-
-// chooseWorkloads filters, sorts and limits the workloads. It returns their
-// number before the limit was applied. A workload's sort key is the highest P95
-// of its containers.
-func (c *choice) chooseWorkloads(a *WorkloadResult) (total int) {
-	a.Workloads = slices.DeleteFunc(a.Workloads, func(w Workload) bool { return !strings.Contains(w.Namespace+"/"+w.Name, c.text) })
-	if c.sort != model.Measured {
-		highest := func(w *Workload) (top uint64) {
-			for _, container := range w.Containers {
-				used := container.P95.CPU
-				if c.sort == model.WorkingSet {
-					used = container.P95.Memory
-				}
-				if used != nil {
-					top = max(top, *used)
-				}
-			}
-			return top
-		}
-		slices.SortStableFunc(a.Workloads, func(x, y Workload) int { return cmp.Compare(highest(&y), highest(&x)) })
+	p, err := parseParams(v, cfg, time.Now(), false)
+	if err != nil {
+		return none, err
 	}
-	total = len(a.Workloads)
-	if c.limit > 0 {
-		a.Workloads = a.Workloads[:min(total, c.limit)]
+	p.request = request
+	p.choice.limit = cmp.Or(limit, p.choice.limit)
+	if token := v.Get("continue"); token != "" {
+		err = p.resume(token)
 	}
-	return total
+	return workloadParams{p, sort}, err
 }
 
 // writeCSV writes a line for each container. CSV has no place for the coverage,

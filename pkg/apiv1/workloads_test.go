@@ -59,7 +59,7 @@ func TestWorkloads(t *testing.T) {
 		{"/api/v1/workload", ""},
 		{"/api/v1/workload?format=csv", ""},
 		{"/api/v1/workload/shop?q=shop/l", "text/csv"},
-		{"/api/v1/workload?sort=cpu&limit=1&format=json", "text/csv"},
+		{"/api/v1/workload?sort=cpu&limit=1&format=json&start=1795230000&end=1795230060", "text/csv"},
 		{"/api/v1/workload/shop/Deployment/cart", ""},
 		{"/api/v1/workload/nothing", ""},
 		{"/api/v1/workload/nothing/Job/once", ""},

@@ -102,7 +102,7 @@ func newWorkloads(o *options) *cobra.Command {
 						return nil, err
 					}
 				}
-				resp, err := c.Get(ctx, path, q)
+				resp, err := getWorkloads(ctx, c, path, q)
 				hasOnlyState := notFound(err) && current != nil && o.output != "patch"
 				if hasOnlyState { // The aggregator returns that error only if no node is missing.
 					resp = &client.Response{Workloads: []client.Workload{}, Coverage: client.Coverage{Complete: true}}

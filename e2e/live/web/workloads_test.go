@@ -85,4 +85,21 @@ func testWorkloads(b *tab, f *fleet) {
 	if row < 0 || table[row][column] != strconv.FormatUint(first.Containers[0].Max.Memory, 10) {
 		b.t.Errorf("%q, want %+v", table, first)
 	}
+	checkPagesOfWorkloads(b, address, len(answer.Workloads), containers)
+}
+
+// checkPagesOfWorkloads opens Right-sizing with a page size that leaves one workload for a second page.
+func checkPagesOfWorkloads(b *tab, address string, workloads, containers int) {
+	eval[any](b, `location.hash = "#/events"`)
+	await(b, `String(document.querySelector("#containers"))`, "null")
+	eval[any](b, fmt.Sprintf(`(() => {
+		window.plainFetch = window.fetch;
+		window.fetch = (url, options) => plainFetch(String(url).replace("limit=10000", "limit=%d"), options);
+		location.hash = %q;
+	})()`, workloads-1, "#/workloads"+address))
+	await(b, `document.querySelector("#unlisted button")?.innerText ?? ""`, "Load more workloads")
+	eval[any](b, `window.fetch = plainFetch; null`)
+	eval[any](b, `document.querySelector("#unlisted button").click()`)
+	await(b, `document.querySelector("#unlisted").innerText.trim()`, "This view is no longer refreshed.")
+	await(b, `document.querySelector("#containers h2").innerText`, fmt.Sprintf("%d containers", containers))
 }

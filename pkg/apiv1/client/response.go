@@ -59,7 +59,9 @@ type Response struct {
 	RolloutsSince              int64
 
 	// Total counts the items, events, volumes or problems before the limit was applied.
-	Total    int
+	Total int
+	// Continue is the parameter continue of the next page, or empty on the last one.
+	Continue string
 	Coverage Coverage
 }
 

@@ -253,6 +253,7 @@
     namespaces: The same totals for each namespace.
     podsGuessed: The number of pods that have samples, that no aggregator saw, and whose names fit exactly one listed workload. They count towards it.
     podsUnassigned: The number of other pods that have samples and that no aggregator saw. They are left out.
+    continue: The parameter `continue` of the next [page](../api.md#pages). It is absent on the last one.
     recommendationRule: The rule by which recommendations are computed.
     throttlingUnknown: The reason, if pods have a CPU limit and their throttling is not fully known.
     trafficWarnings: What the figures in `traffic` lack. `coverage` and `partial` do not concern them.

@@ -25,6 +25,9 @@ import { workloadTabs } from './workloadtabs.js';
 /** The share of a range with samples at which the range counts as covered. */
 const most = 0.95;
 
+/** The parameters of a page of the list. The limit is the API's highest, because each page reads all nodes. */
+const paging = { sort: 'unusedCpu', limit: 10000 };
+
 /** @type {{metric: Metric, title: string, unit: Unit}[]} */
 const resources = [
   { metric: 'cpu', title: 'CPU', unit: cores },
@@ -42,11 +45,16 @@ export class WorkloadQuery {
   constructor(page, ...names) {
     this.page = page;
     this.path = ['workload', ...names].map(encodeURIComponent).join('/');
+    this.isList = names.length < 2;
     this.retry = new Retry(page.state.time);
   }
 
   get parameters() {
-    return { ...period(this.page.state.time), ...(here().options.limits === 'lower' && { lowerLimits: true }) };
+    return {
+      ...period(this.page.state.time),
+      ...(here().options.limits === 'lower' && { lowerLimits: true }),
+      ...(this.isList && paging),
+    };
   }
 
   /**
@@ -62,8 +70,17 @@ export class WorkloadQuery {
     // The user may have changed the option meanwhile, which has started another query.
     if (parameters.lowerLimits !== this.parameters.lowerLimits) return null;
     this.fetchedAt = now();
+    this.fetchedWith = parameters;
     this.retry.after(response.trafficFailed ? { complete: false } : response.coverage);
     return response;
+  }
+
+  /**
+   * @param {string} token The field continue of a page of the last response.
+   * @returns {Promise<Schemas['Workloads']>} the page that follows it
+   */
+  pageAfter(token) {
+    return this.page.get(this.path, { ...this.fetchedWith, continue: token });
   }
 
   /** @returns {string} a sentence on the time of the response, or '' if the range is fixed or refreshed within a minute */
@@ -117,6 +134,10 @@ export class WorkloadsView {
   sum = h('div', { id: 'sum', class: 'pair' });
   verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
   rule = h('div');
+  /** States what the list lacks, if it has further pages. */
+  unlisted = h('p', { id: 'unlisted', role: 'status', hidden: true });
+  /** Is set once the user has requested a further page. A refresh would drop it. */
+  isPaused = false;
   /** @type {Table<NamespaceSum>} */
   namespaces = new Table({ title: 'Namespaces', sort: 'cpuunused', option: 'namespaces', some: 5, csv: namespacesCSV });
   /** @type {Table<Row>} */
@@ -141,17 +162,69 @@ export class WorkloadsView {
     this.table.element.id = 'containers';
     // For the present, the table of health has the requests.
     const served = Boolean(page.state.time.end) && this.served.element;
-    const parts = [this.verdict, this.sum, served, this.namespaces.element, this.table.element, this.rule];
+    const tables = [served, this.namespaces.element, this.table.element];
+    const parts = [this.verdict, this.unlisted, this.sum, ...tables, this.rule];
     this.element = h('div', { class: 'workloads' }, workloadTabs(page, namespace), parts);
   }
 
   /** @param {Reporter} report */
   async update(report) {
+    if (this.isPaused) return;
     const response = await this.query.next();
-    if (!response) return;
-    const { workloads, sum, namespaces = [], coverage, recommendationRule, throttlingUnknown } = response;
+    if (response && !this.isPaused) this.show(response, report);
+  }
+
+  /**
+   * Adds the next page to the list.
+   * @param {Schemas['Workloads']} shown
+   * @param {Reporter} report
+   */
+  async loadMore(shown, report) {
+    this.isPaused = true;
+    replace(this.unlisted, 'Loading…');
+    try {
+      const page = await this.query.pageAfter(shown.continue ?? '');
+      // A workload whose usage has changed meanwhile may be on both pages.
+      const byKey = new Map([...shown.workloads, ...page.workloads].map(workload => [keyOf(workload), workload]));
+      const coverage = shown.coverage.complete ? page.coverage : shown.coverage;
+      this.show({ ...shown, workloads: [...byKey.values()], continue: page.continue, coverage }, report);
+    } catch (error) {
+      const message = error instanceof Error ? error.message : error;
+      this.showUnlisted(shown, report);
+      this.unlisted.append(h('span', { class: 'bad' }, ` The request failed: ${message}`));
+    }
+  }
+
+  /**
+   * @param {Schemas['Workloads']} shown
+   * @param {Reporter} report
+   */
+  showUnlisted(shown, report) {
+    const listed = shown.workloads.length.toLocaleString('en');
+    const all = count(shown.total ?? 0, 'workload');
+    const onclick = () => this.loadMore(shown, report);
+    this.unlisted.hidden = !shown.continue && !this.isPaused;
+    replace(
+      this.unlisted,
+      this.isPaused && 'This view is no longer refreshed. ',
+      shown.continue && [
+        `Of ${all}, the counts above and the table of containers cover the ${listed} with the most unused CPU. `,
+        h('button', { type: 'button', onclick }, 'Load more workloads'),
+      ],
+    );
+  }
+
+  /**
+   * @param {Schemas['Workloads']} response
+   * @param {Reporter} report
+   */
+  show(response, report) {
+    const { sum, namespaces = [], coverage, recommendationRule, throttlingUnknown } = response;
+    // Rows with equal values keep this order.
+    const workloads = response.workloads.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
     report('history', coverage);
-    this.served.show(response);
+    this.served.show({ ...response, workloads });
+    this.showUnlisted(response, report);
     const rows = workloads.flatMap(workload => workload.containers.map(container => ({ workload, container })));
     this.covered = highest(rows.map(({ container }) => container.covered));
     replace(this.verdict, this.summary(workloads, rows));
@@ -272,13 +345,22 @@ export class WorkloadsView {
 }
 
 /**
+ * @param {Workload} workload
+ * @returns {string} a text that identifies it, and that orders by namespace, name and kind
+ */
+function keyOf({ namespace, name, kind }) {
+  return `${namespace} ${name} ${kind}`;
+}
+
+/**
  * @param {Row[]} rows
  * @returns {string} a sentence on the history behind the recommendations, or '' if there are none
  */
 function basis(rows) {
   const spans = rows.map(({ container }) => container.recommended?.seconds ?? 0).filter(Boolean);
   if (!spans.length) return '';
-  const bounds = new Set([duration(Math.min(...spans)), duration(Math.max(...spans))]);
+  const shortest = spans.reduce((a, b) => Math.min(a, b));
+  const bounds = new Set([duration(shortest), duration(highest(spans))]);
   return `The recommendations rest on ${[...bounds].join(' to ')} of history with the current images. `;
 }
 

@@ -21,7 +21,7 @@ type replay struct {
 	records [][]byte
 }
 
-func (r replay) States(_ context.Context, q states.Query, _ time.Duration, add func(string, []byte) error) (c coverage.Coverage, err error) {
+func (r replay) ParallelStates(_ context.Context, q states.Query, _ time.Duration, add func(string, []byte) error) (c coverage.Coverage, err error) {
 	for i := 0; i < 150*len(r.records) && err == nil && q.Where.Match(model.NodeLabel, "node"); i++ {
 		err = add("node", r.records[i%len(r.records)])
 	}
@@ -38,7 +38,7 @@ func BenchmarkSelect(b *testing.B) {
 		}
 	}
 	f := podlog.Filter("", twoHours.From, twoHours.To)
-	if _, err := r.Fleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period}}, 0, func(_ string, record []byte) error {
+	if _, err := r.Fleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period, Packed: true}}, 0, func(_ string, record []byte) error {
 		r.records = append(r.records, bytes.Clone(record))
 		return nil
 	}); err != nil {

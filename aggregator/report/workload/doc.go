@@ -1,7 +1,10 @@
 // Package workload serves /api/v1/workload. Nodes join their samples with their logs (see pkg/report/workload), and this
 // package merges and judges the results. Package aggregator/requests then adds the traffic, sets regressed, and extends the verdict.
 //
-//	workloads.go     the query and the merge: sum, namespaces, podsGuessed, podsUnassigned
+//	workloads.go     the steps of a request
+//	reader.go        the queries: sum, namespaces, coverage
+//	pass.go          the namespaces that fit the memory of one query
+//	merger.go        the merge of a namespace: podsGuessed, podsUnassigned
 //	group.go         pods, podsMissing, revisions, and a container's mean, p95, max, covered, restarts and oomKills
 //	recommend.go     recommended, recommendationRule
 //	peak.go          the room for peaks of memory in recommended, with its notes

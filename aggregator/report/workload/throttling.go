@@ -40,13 +40,9 @@ func (m *merger) noteLimited(g *group, r *workload.Record) (grown int) {
 	return grown
 }
 
-// readThrottling notes the capped containers of each revision. Pods of one name, as in a
-// StatefulSet, count in each of their revisions. It returns what is unknown.
-func (m *merger) readThrottling(ctx context.Context, from Throttling, namespace string, p period.Period, timeout time.Duration) (lacks string) {
-	if from == nil || len(m.limited) == 0 {
-		return ""
-	}
-	all, lacks, err := from.Read(ctx, namespace, p, timeout)
+// noteThrottling notes the capped containers of each revision. Pods of one name, as in a StatefulSet, count in each of
+// their revisions.
+func (m *merger) noteThrottling(all []problems.Throttling) {
 	for _, t := range all {
 		for _, r := range m.limited[t.Pod] {
 			if key := (containerKey{r.name, t.Container}); t.Exceeds(cappedShare) {
@@ -54,11 +50,29 @@ func (m *merger) readThrottling(ctx context.Context, from Throttling, namespace 
 			}
 		}
 	}
+}
+
+// throttled holds the throttled containers of a request.
+type throttled struct {
+	byNamespace map[string][]problems.Throttling
+	// lacks describes what is unknown.
+	lacks string
+}
+
+// readThrottling returns no containers if from is nil.
+func readThrottling(ctx context.Context, from Throttling, namespace string, p period.Period, timeout time.Duration) *throttled {
+	if from == nil {
+		return new(throttled)
+	}
+	all, lacks, err := from.Read(ctx, namespace, p, timeout)
 	if e, ok := errors.AsType[*query.Error](err); ok {
-		return e.Message
+		lacks = e.Message
+	} else if err != nil { // Only a query.Error may be shown to clients.
+		lacks = "the query to the agents failed"
 	}
-	if err != nil { // Only a query.Error may be shown to clients.
-		return "the query to the agents failed"
+	result := &throttled{byNamespace: map[string][]problems.Throttling{}, lacks: lacks}
+	for _, t := range all {
+		result.byNamespace[t.Pod.Namespace] = append(result.byNamespace[t.Pod.Namespace], t)
 	}
-	return lacks
+	return result
 }

@@ -239,27 +239,10 @@ func TestManualQuotesTheRule(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
-	many := new(podlogtest.Fleet)
-	for i := range maxContainers/100 + 1 {
-		many.Start(t0, fmt.Sprint("pod-", i), "", func(o *state.Object) {
-			for j := range 99 {
-				o.Pod.Spec.Containers = append(o.Pod.Spec.Containers, state.Container{Name: fmt.Sprint(j)})
-			}
-		})
-	}
-	for name, c := range map[string]struct {
-		fleet   *podlogtest.Fleet
-		code    query.Code
-		message string
-	}{
-		"no watch": {&podlogtest.Fleet{WatchErr: errors.New("grant it")}, query.Unavailable, "grant it"},
-		"too many": {many, query.Invalid, "query one namespace"},
-	} {
-		_, err := sourceOf(c.fleet).Select(t.Context(), twoHours)
-		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != c.code || !strings.Contains(e.Message, c.message) {
-			t.Errorf("%s: %v", name, err)
-		}
+func TestRefusedWithoutWatch(t *testing.T) {
+	_, err := sourceOf(&podlogtest.Fleet{WatchErr: errors.New("grant it")}).Select(t.Context(), twoHours)
+	if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.Unavailable || !strings.Contains(e.Message, "grant it") {
+		t.Errorf("got the error %v", err)
 	}
 }
 

@@ -108,7 +108,7 @@ func (w *wiring) wireFleet(context.Context) error {
 		w.fleet.Cache = fleet.NewCache(w.fleet, w.snapshot.Sampled)
 	}
 	if w.fleet.Cache != nil {
-		w.run(func(ctx context.Context) { w.fleet.Cache.Run(ctx, members.search.thenSlots(w.snapshot)) })
+		w.run(func(ctx context.Context) { w.fleet.Cache.Run(ctx, w.snapshot.Slots) })
 	}
 	shares, err := cfg.shares()
 	if err != nil {

@@ -62,6 +62,14 @@ func NewCache(r *Recorder, seconds int64) *Cache {
 	return &Cache{recorder: r, seconds: seconds, nodes: map[string]cachedLog{}}
 }
 
+// Clear drops all logs.
+func (c *Cache) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes = map[string]cachedLog{}
+	c.bytes = 0
+}
+
 // Filter returns the filter that selects all that the cache needs of a log.
 func (c *Cache) Filter() *state.Filter {
 	f := timeless(nil)

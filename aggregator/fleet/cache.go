@@ -26,7 +26,7 @@ const (
 	// refillEvery limits how often losses of samples empty the cache. A fill reads an hour of all pods, and without copies, each node
 	// that leaves is such a loss. Until the next fill, the rankings of namespaces go to all nodes.
 	refillEvery = 15 * time.Minute
-	// unusedAfter is how long the cache of a small fleet follows the snapshot after a query has read it.
+	// unusedAfter is how long the cache runs after the last ranking of the cluster that it could serve.
 	unusedAfter = 30 * time.Minute
 )
 
@@ -46,13 +46,17 @@ func Uncached(ctx context.Context) context.Context {
 //
 // A query is planned as always. The cache then stands in for the agents of each node that is intact and of which it
 // has all data, and the other nodes get the usual request. Values and coverage therefore equal the result of a fan-out.
+//
+// The cache is empty and idle unless a client has recently requested such a ranking of the whole cluster. Other queries use a
+// cache that runs, but neither start nor prolong it: background work sends them too, and they cost less than the cache.
 type Cache struct {
 	fleet *Fleet
 	// sampled is [snapshot.Snapshot.Sampled].
 	sampled func(context.Context) *snapshot.View
 	logs    *changelog.Cache
-	// lastRead is when a query has last read the cache, in Unix seconds.
-	lastRead atomic.Int64
+	// lastRead is the time of the last call of [Cache.keepRunning], in Unix seconds.
+	lastRead  atomic.Int64
+	isRunning atomic.Bool
 
 	// adding guards added, which is the last view that was added, and refilled. It is locked before mu.
 	adding sync.Mutex
@@ -120,17 +124,23 @@ func (c *Cache) refill() {
 // isUseful reports whether agents keep their samples for as long as the cache does. Otherwise, it would always have too many.
 func (c *Cache) isUseful() bool { return c.fleet.Retention() > top.CacheSeconds*time.Second }
 
-// isWanted reports whether the cache is worth a snapshot in every slot. A small fleet answers the first view quickly without it.
+// keepRunning lets the cache run for unusedAfter. An idle cache starts within a slot.
+func (c *Cache) keepRunning() { c.lastRead.Store(time.Now().Unix()) }
+
+// isWanted reports whether the cache is worth its memory, and a snapshot in every slot.
 func (c *Cache) isWanted() bool {
-	isLarge := len(c.fleet.Expected.Nodes()) > c.fleet.Fanout.FewNodes()
-	return isLarge || time.Since(time.Unix(c.lastRead.Load(), 0)) < unusedAfter
+	return time.Since(time.Unix(c.lastRead.Load(), 0)) < unusedAfter && c.isUseful()
 }
 
 // Run keeps the cache up to date while it is wanted, until ctx ends. slots is like [snapshot.Snapshot.Slots].
 func (c *Cache) Run(ctx context.Context, slots func(context.Context) iter.Seq[*snapshot.View]) {
 	for {
 		if c.isWanted() {
+			c.isRunning.Store(true)
 			c.follow(ctx, slots(ctx))
+			c.isRunning.Store(false)
+			c.reset()
+			c.logs.Clear()
 		}
 		select {
 		case <-time.After(c.fleet.Resolution):
@@ -155,7 +165,6 @@ func (c *Cache) follow(ctx context.Context, views iter.Seq[*snapshot.View]) {
 	var updated time.Time
 	for view := range views {
 		if !c.isWanted() {
-			c.reset()
 			return
 		}
 		if c.window().To > time.Now().Unix()+c.interval() { // The clock was set back.
@@ -181,13 +190,12 @@ func (c *Cache) window() period.Period {
 }
 
 // newest adds the view of the newest sampled slot, and returns it with the rest of the timeout. The view is nil if the query must
-// not read the cache. c may be nil.
+// not read the cache, or the cache is idle. c may be nil.
 func (c *Cache) newest(ctx context.Context, timeout time.Duration) (*snapshot.View, time.Duration) {
-	if c == nil || ctx.Value(uncachedKey{}) != nil || !c.isUseful() {
+	if c == nil || !c.isRunning.Load() || ctx.Value(uncachedKey{}) != nil {
 		return nil, timeout
 	}
 	began := time.Now()
-	c.lastRead.Store(began.Unix())
 	ctx, cancel := context.WithTimeout(ctx, timeout/2)
 	defer cancel()
 	view := c.sampled(ctx)
@@ -199,7 +207,7 @@ func (c *Cache) newest(ctx context.Context, timeout time.Duration) (*snapshot.Vi
 func (c *Cache) add(view *snapshot.View) {
 	c.adding.Lock()
 	defer c.adding.Unlock()
-	if view.Slot() == 0 || c.added.Value() == view || !c.isUseful() {
+	if view.Slot() == 0 || c.added.Value() == view || !c.isRunning.Load() {
 		return
 	}
 	c.added = weak.Make(view)

@@ -49,7 +49,7 @@ type lack struct {
 func (f *filler) fill(ctx context.Context, view *snapshot.View) {
 	known := f.fleet.current()
 	known.kinds = []copies.Kind{copies.States}
-	if !known.inventory.Ready || !f.isUseful() {
+	if !known.inventory.Ready {
 		return
 	}
 	for lacks := range slices.Chunk(f.due(known, view), fillNodes) {

@@ -17,13 +17,16 @@ import (
 // CachesEvents reports whether the [Cache] can serve the events of the last hour. Otherwise, each such query may go to all nodes.
 func (s *Scoped) CachesEvents() bool {
 	c := s.fleet.Cache
-	return c != nil && c.isUseful() && c.logs.Works()
+	return c != nil && c.isRunning.Load() && c.logs.Works()
 }
 
 // readRemote runs the query for the nodes that memory lacks: on the cache if possible, and otherwise at their agents.
 func (r *statesRun) readRemote(ctx context.Context, remote []statesPeriod, timeout time.Duration) (err error) {
 	var view *snapshot.View
 	if r.fleet.Cache != nil && r.isCacheable() {
+		if r.ranksCluster(remote) {
+			r.fleet.Cache.keepRunning()
+		}
 		view, timeout = r.fleet.Cache.newest(ctx, timeout)
 	}
 	var overlap *top.Overlap
@@ -51,6 +54,12 @@ func (r *statesRun) isCacheable() bool {
 		return o.IsCacheable() && o.End == slot && o.From >= slot-top.CacheSeconds
 	}
 	return r.query.Events != nil && r.query.To > slot && r.query.From >= now.Unix()-logSeconds
+}
+
+// ranksCluster reports whether the query is a ranking of all namespaces that needs most nodes.
+func (r *statesRun) ranksCluster(remote []statesPeriod) bool {
+	needsMostNodes := 2*len(remote) > len(r.known.expected)
+	return r.query.Top != nil && r.query.Namespace == "" && needsMostNodes
 }
 
 // cachedLog returns the log of an intact node, and whether it equals the agent's for this query. needsPods is

@@ -96,13 +96,24 @@ func (f *fleet) compareCachedAfter(disturbed time.Time) int {
 	return f.compareCached()
 }
 
+// awaitQuietSecond waits for a second in which no other work is due.
+func (c *churn) awaitQuietSecond() {
+	for c.second()%slotSeconds != 11 {
+		c.wait(time.Second)
+	}
+}
+
+// startCache reads the first aggregator's cache, which lets it run for half an hour.
+func (c *churn) startCache() {
+	c.t.Helper()
+	c.wantResponse(http.StatusOK, `"items"`, "/api/v1/top/nodes")
+}
+
 // openFirstView sends the first view's requests to the first aggregator. It returns the node of each request that
 // has then reached an agent, and the problems.
 func (c *churn) openFirstView(newContext func() context.Context) (queried []string, problems string) {
 	c.t.Helper()
-	for c.second()%slotSeconds != 11 { // No other work is due.
-		c.wait(time.Second)
-	}
+	c.awaitQuietSecond()
 	var mu sync.Mutex
 	for name, n := range c.nodes {
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
@@ -186,6 +197,7 @@ func withFirstView(t *testing.T, test func(c *churn), flags ...string) {
 func TestFirstViewSendsNoRequests(t *testing.T) {
 	t.Parallel()
 	withFirstView(t, func(c *churn) {
+		c.startCache()
 		c.edit("shop/web-node-1", killForMemory)
 		gone := c.launch("node-2", ownedBy("gone", "ReplicaSet", "web-1"), "1Gi")
 		c.advance(100)
@@ -197,6 +209,8 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 		c.wantPanelsToShareRequests()
 
 		c.restartAggregators()
+		c.advance(c.second() + 30)
+		c.startCache()
 		c.advance(420)
 		c.wantFirstView("…oom_kill…")
 
@@ -222,7 +236,7 @@ func TestFirstViewSendsNoRequests(t *testing.T) {
 	})
 }
 
-func TestSmallFleetHasACacheOnlyWhileItIsRead(t *testing.T) {
+func TestCacheRunsOnlyWhileItIsRead(t *testing.T) {
 	t.Parallel()
 	withChurn(t, 3, 1, func(c *churn) {
 		n := c.nodes["node-1"]
@@ -252,12 +266,43 @@ func TestSmallFleetHasACacheOnlyWhileItIsRead(t *testing.T) {
 			}
 			c.wait(31 * time.Minute)
 		}
-	}, func(c *churn) { c.apis = c.apis[:1] })
+	}, func(c *churn) {
+		c.apis = c.apis[:1]
+		c.large = new(largeness)
+	})
+}
+
+// Rules, searches and the views of a part of the cluster run on an idle cache, and leave it idle.
+func TestOnlyRankingsOfTheClusterStartTheCache(t *testing.T) {
+	t.Parallel()
+	withFirstView(t, func(c *churn) {
+		isRunning := c.all[0].app.Fleet().Scoped(query.Policy{}).CachesEvents
+		c.edit("shop/web-node-1", killForMemory)
+		c.advance(400)
+		for _, path := range []string{
+			"/api/v1/problem", "/api/v1/health", "/api/v1/event?window=3600", "/api/v1/top/nodes?node=node-1",
+			"/api/v1/top/namespaces?namespace=shop", "/api/v1/top/namespaces?window=24h",
+		} {
+			if w := c.all[0].respond(path); w.Code != http.StatusOK {
+				t.Errorf("%s: status %d: %s", path, w.Code, w.Body)
+			}
+			c.wait(2 * resolution)
+			if isRunning() {
+				t.Fatalf("the cache runs after %s", path)
+			}
+		}
+		if _, problems := c.openFirstView(c.t.Context); !like(problems, "…oom_kill…") {
+			t.Errorf("the first load has the problems %q", problems)
+		}
+		c.wait(time.Minute)
+		c.wantFirstView("…oom_kill…")
+	})
 }
 
 func TestLossesRarelyRefillTheCache(t *testing.T) {
 	t.Parallel()
 	withFirstView(t, func(c *churn) {
+		c.startCache()
 		// The cache takes the samples of a young node out of its sums.
 		c.named = len(c.nodes)
 		young := c.grow(1)
@@ -310,9 +355,13 @@ func TestFirstViewMovesOn_Slow(t *testing.T) {
 	t.Parallel()
 	withFirstView(t, func(c *churn) {
 		c.edit("shop/web-node-1", killForMemory)
+		c.startCache()
 		c.advance(400)
 		c.edit("shop/web-node-1", killForMemory)
-		c.advance(3900)
+		for _, second := range []int64{1500, 3000, 3900} {
+			c.advance(second)
+			c.startCache()
+		}
 		for range 12 {
 			c.wait(45 * time.Second)
 			c.wantFirstView("…")

@@ -262,6 +262,14 @@ components:
         - mean
         - max
         type: string
+    top-also:
+      description: Further orders of namespaces or workloads, each as `sort:by`. The
+        response also has the first six items of each.
+      example: cpu:mean,memory:peak
+      in: query
+      name: also
+      schema:
+        type: string
     top-by:
       description: The [statistic](responses.md) to sort by.
       example: peak
@@ -2796,6 +2804,206 @@ components:
     Tops:
       description: A ranking over a period. CPU has up to three decimals.
       properties:
+        also:
+          description: The items that the parameter `also` selects, unless `items`
+            has them.
+          items:
+            properties:
+              allocatable:
+                description: The allocatable resources of a node.
+                properties:
+                  cpu:
+                    description: In millicores.
+                    format: int64
+                    type: integer
+                  memory:
+                    description: In bytes.
+                    format: int64
+                    type: integer
+                title: Allocatable
+                type: object
+              container:
+                description: The name of a container.
+                type: string
+              cpu:
+                description: The statistics of CPU, if there are samples.
+                properties:
+                  change:
+                    description: The peak minus the lowest value. Time in which the
+                      item did not exist counts as 0, but a gap in its node's samples
+                      does not.
+                    type: number
+                  last:
+                    description: The value at the end of the period, if there is one.
+                    type: number
+                  mean:
+                    description: The mean.
+                    type: number
+                  p95:
+                    description: The 95th percentile. It may be up to 2 % too high,
+                      and CPU is rounded to millicores.
+                    type: number
+                  peak:
+                    description: The highest value. For a namespace or workload, it
+                      is the sum of its pods in the slot `peakAt`.
+                    type: number
+                  peakAt:
+                    description: The time of the peak.
+                    format: int64
+                    type: integer
+                  peakAtMost:
+                    description: A value that no slot exceeds. A namespace or workload
+                      has it if the search for its peak ended early, so that `peak`
+                      and `change` may be too low.
+                    type: number
+                  points:
+                    description: With `step`, the item's share of `sum` at `start
+                      + i*step`, or `null` without a sample. With `agg=max`, they
+                      are its maxima instead.
+                    items:
+                      nullable: true
+                      type: number
+                    type: array
+                required:
+                - mean
+                - p95
+                - peak
+                - peakAt
+                - change
+                title: Stats
+                type: object
+              first:
+                description: The item's first slot in the period.
+                format: int64
+                type: integer
+              gone:
+                description: True if it has no sample at the end of the period; its
+                  node may be three slots late. A pod that still existed, such as
+                  one in a crash loop, is not gone, but has no `last` value either.
+                type: boolean
+              kind:
+                description: The kind of a workload. Pods that no aggregator saw form
+                  workloads without a kind, by the prefix of their names.
+                type: string
+              last:
+                description: The item's last slot in the period.
+                format: int64
+                type: integer
+              memory:
+                description: The statistics of memory, if there are samples.
+                properties:
+                  change:
+                    description: The peak minus the lowest value. Time in which the
+                      item did not exist counts as 0, but a gap in its node's samples
+                      does not.
+                    type: number
+                  last:
+                    description: The value at the end of the period, if there is one.
+                    type: number
+                  mean:
+                    description: The mean.
+                    type: number
+                  p95:
+                    description: The 95th percentile. It may be up to 2 % too high,
+                      and CPU is rounded to millicores.
+                    type: number
+                  peak:
+                    description: The highest value. For a namespace or workload, it
+                      is the sum of its pods in the slot `peakAt`.
+                    type: number
+                  peakAt:
+                    description: The time of the peak.
+                    format: int64
+                    type: integer
+                  peakAtMost:
+                    description: A value that no slot exceeds. A namespace or workload
+                      has it if the search for its peak ended early, so that `peak`
+                      and `change` may be too low.
+                    type: number
+                  points:
+                    description: With `step`, the item's share of `sum` at `start
+                      + i*step`, or `null` without a sample. With `agg=max`, they
+                      are its maxima instead.
+                    items:
+                      nullable: true
+                      type: number
+                    type: array
+                required:
+                - mean
+                - p95
+                - peak
+                - peakAt
+                - change
+                title: Stats
+                type: object
+              name:
+                description: The name of the item. For a container, it is that of
+                  its pod.
+                type: string
+              namespace:
+                description: The namespace of a workload, pod or container.
+                type: string
+              node:
+                description: The last node on which a pod ran.
+                type: string
+              oomKills:
+                description: The OOM kills in the period. Nodes have none.
+                format: int64
+                type: integer
+              pods:
+                description: For a namespace or workload, the number of pods that
+                  have a sample at the end of the period.
+                format: int64
+                type: integer
+              readiness:
+                description: For a pod or workload, its current readiness, if that
+                  is known and the period ends now.
+                properties:
+                  desired:
+                    description: The number of pods that a Deployment, StatefulSet
+                      or DaemonSet should have, or that the ReplicaSets of another
+                      kind want. With `desiredUnknown`, it is the number of existing
+                      pods.
+                    format: int64
+                    type: integer
+                  desiredUnknown:
+                    description: True if no object states how many pods the workload
+                      should have.
+                    type: boolean
+                  ready:
+                    description: The number of ready pods. It may exceed `desired`
+                      during a rollout. While pods are not watched, it is what their
+                      controller reports.
+                    format: int64
+                    type: integer
+                required:
+                - ready
+                - desired
+                title: Readiness
+                type: object
+              restarts:
+                description: The restarts in the period. Nodes have none.
+                format: int64
+                type: integer
+              workload:
+                description: The workload of a pod.
+                properties:
+                  kind:
+                    description: Its kind, such as `Deployment`.
+                    type: string
+                  name:
+                    description: Its name.
+                    type: string
+                required:
+                - kind
+                - name
+                title: Owner
+                type: object
+            required:
+            - name
+            title: TopItem
+            type: object
+          type: array
         coverage:
           $ref: '#/components/schemas/Coverage'
         items:
@@ -4673,6 +4881,7 @@ paths:
       - $ref: '#/components/parameters/top-namespace'
       - $ref: '#/components/parameters/top-sort'
       - $ref: '#/components/parameters/top-by'
+      - $ref: '#/components/parameters/top-also'
       - $ref: '#/components/parameters/top-p95'
       - $ref: '#/components/parameters/top-limit'
       - $ref: '#/components/parameters/top-agg'

@@ -27,6 +27,7 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 	f.apis = f.apis[:1]                    // one aggregator
 	r := f.play(truth.Random(random, 4, truth.Span{From: f.epoch, To: f.epoch + length}))
 	j := r.judge(random)
+	ignored := f.nodes["node-2"].ignoreShortlists()
 	checks := []struct {
 		name            string
 		run             func(context.Context) error
@@ -35,6 +36,7 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 	}{
 		{name: "/api/v1", run: j.API, times: 3},
 		{name: "/api/v1/top", run: j.Top, times: 1},
+		{name: "/api/v1/top/namespaces", run: j.TopNamespaces, times: 1},
 		{name: "PromQL", run: j.PromQL, times: 6},
 		{name: "remote read", run: j.RemoteRead, times: 1},
 		{name: "federation", run: j.Federate, times: 2},
@@ -69,6 +71,9 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 		if c.wrong > 0 || c.compared == 0 {
 			f.t.Errorf("%s: %d wrong results, %d right numbers", c.name, c.wrong, c.compared)
 		}
+	}
+	if ignored.Load() == 0 {
+		f.t.Error("no ranking has requested sketches")
 	}
 	if j.Incomplete == 0 {
 		f.t.Error("no result reported missing nodes")

@@ -65,6 +65,7 @@ func parameters() []parameter {
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
 		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](responses.md) to sort by."},
+		{"also", "top", object{"type": "string"}, "cpu:mean,memory:peak", "Further orders of namespaces or workloads, each as `sort:by`. The response also has the first six items of each."},
 		{"p95", "top", oneOf("slots", "means"), "means", "What the percentile of a namespace or workload is computed from."},
 		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},

@@ -110,8 +110,12 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 				continue
 			}
 			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node", "unsampled"}, p.name)
+			path := route
+			if p.name == "also" { // It is only for groups.
+				path = strings.Replace(route, ":level", "namespaces", 1)
+			}
 			for _, value := range append(values, fmt.Sprint(p.example)) {
-				w := request(fleet(t), route, p.name+"="+value)
+				w := request(fleet(t), path, p.name+"="+value)
 				if accepted := w.Code != http.StatusBadRequest; accepted != (p.appliesTo(route) || ignored) {
 					t.Errorf("%s?%s=%s: status %d contradicts the document: %s", route, p.name, value, w.Code, w.Body)
 				}

@@ -40,7 +40,7 @@ type TopRequest struct {
 
 // topParameters lists the valid parameters of the top route.
 var topParameters = []string{
-	"window", "start", "end", "namespace", "node", "workload", "labelSelector", "q", "sort", "by", "p95", "limit", "step", "agg", "exact", "partial", "timeout",
+	"window", "start", "end", "namespace", "node", "workload", "labelSelector", "q", "sort", "by", "also", "p95", "limit", "step", "agg", "exact", "partial", "timeout",
 }
 
 // top serves a ranking.
@@ -99,11 +99,14 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 	q.Of, q.Namespace = of, v.Get("namespace")
 	q.Sort, q.By = cmp.Or(top.Sort(v.Get("sort")), top.CPU), cmp.Or(top.Statistic(v.Get("by")), top.Last)
 	q.P95OfSlots = v.Get("p95") != "means"
+	if q.Also, err = parseAlso(of, v); err != nil {
+		return q, p, err
+	}
 	all := v.Get("limit") == "0"
 	if all {
 		v.Del("limit")
 	}
-	for _, name := range []string{"namespace", "sort", "by", "p95"} {
+	for _, name := range []string{"namespace", "sort", "by", "also", "p95"} {
 		v.Del(name)
 	}
 	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {
@@ -127,6 +130,29 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 		err = invalidParameter("step", "the window has more than %d steps of %ds; use a longer step, or none", top.MaxSteps, q.Step)
 	}
 	return q, p, err
+}
+
+// parseAlso parses a list of orders, such as cpu:mean,memory:peak.
+func parseAlso(of top.Level, v url.Values) (orders []top.Order, _ error) {
+	if !v.Has("also") {
+		return nil, nil
+	}
+	if of != top.Namespaces && of != top.Workloads {
+		return nil, invalidParameter("also", "it is only for namespaces and workloads")
+	}
+	for text := range strings.SplitSeq(v.Get("also"), ",") {
+		metric, statistic, _ := strings.Cut(text, ":")
+		order := top.Order{Sort: top.Sort(metric), By: top.Statistic(statistic)}
+		isMetric := order.Sort == top.CPU || order.Sort == top.Memory
+		isStatistic := slices.Contains([]top.Statistic{top.Last, top.Mean, top.Peak, top.Change}, order.By)
+		if !isMetric || !isStatistic {
+			return nil, invalidParameter("also", "%.100q is not cpu or memory with a value of by, such as cpu:mean", text)
+		}
+		if !slices.Contains(orders, order) {
+			orders = append(orders, order)
+		}
+	}
+	return orders, nil
 }
 
 // checkTop validates what [parseParams] does not.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
@@ -22,6 +23,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
+
+// fewNamespaces is the highest limit that is likely to omit most pods. Few clusters have many more namespaces.
+const fewNamespaces = 50
 
 // A Source implements [apiv1.TopSource]. It is safe for concurrent use.
 type Source struct {
@@ -43,6 +47,7 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 			return err
 		}
 	}
+	q.Shortlist = needsShortlist(&q)
 	deadline := time.Now().Add(q.Timeout)
 	err = s.rank(ctx, q, deadline, respond)
 	if errors.Is(err, fleet.ErrCacheConflict) {
@@ -58,6 +63,18 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 		return query.Errorf(query.Invalid, "the ranking needs more than %s of memory, the budget of one query: use a lower limit, a longer step or a namespace", obs.Bytes(large.Limit))
 	}
 	return err
+}
+
+// needsShortlist reports whether a ranking of groups probably omits so many that a second run costs less than their curves.
+func needsShortlist(q *apiv1.TopRequest) bool {
+	if q.Namespace != "" || q.Node != "" {
+		return false
+	}
+	if q.Of == top.Workloads {
+		return q.Limit <= top.MaxNamedGroups
+	}
+	mayBeCached := current.EndsNow(q.To) && q.To-q.From <= top.CacheSeconds
+	return q.Limit <= fewNamespaces && !mayBeCached
 }
 
 // rank computes a ranking within the memory budget.
@@ -124,17 +141,38 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			// An eighth of the time is left for the response.
 			return s.probe(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)-q.Timeout/8, add)
 		}
-		second, err := s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
-		if !second.AllResponded() {
-			var both coverage.Union
-			both.Add(covered)
-			both.Add(&second)
-			all := both.Coverage()
-			all.Asked, all.LeftOut = covered.Asked, covered.LeftOut
-			*covered = all
+		timeout := time.Until(deadline)
+		if !o.Curves { // More runs may follow for groups.
+			timeout = timeout * 3 / 4
 		}
+		later, err := s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, timeout, add)
+		addFailures(covered, &later)
 		return err
 	}
+}
+
+// addFailures adds the coverage of a later run, if that has lacked more than the earlier runs.
+func addFailures(covered, later *coverage.Coverage) {
+	if later.WholeExceptSampleGaps() {
+		return
+	}
+	var union coverage.Union
+	union.Add(covered)
+	before := union.Coverage()
+	union.Add(later)
+	after := union.Coverage()
+	isSameFailure := func(a, b coverage.Missing) bool {
+		return a.Node == b.Node && a.Outcome == b.Outcome && a.Partly == b.Partly
+	}
+	hasSameNodes := slices.EqualFunc(before.Missing, after.Missing, isSameFailure)
+	hasSamePeriods := slices.Equal(before.Lost, after.Lost) && slices.Equal(before.Unwatched, after.Unwatched)
+	if hasSameNodes && hasSamePeriods {
+		return
+	}
+	after.Asked = covered.Asked
+	after.LeftOut = covered.LeftOut
+	after.Unsupported = covered.Unsupported
+	*covered = after
 }
 
 // addReadiness sets the readiness of the pods or workloads of a ranking.

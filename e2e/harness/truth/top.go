@@ -14,13 +14,23 @@ import (
 // Top checks a ranking of /api/v1/top by peak memory: its items, their statistics and points, and the sum.
 func (j *Judge) Top(ctx context.Context) error {
 	by, namespace := pick(j.Rand, "node", "container", "pod", "namespace"), ""
-	from, to := j.period()
-	step, limit := Slot*(1+j.Rand.Int64N(20)), pick(j.Rand, 0, 1, 4)
-	query := fmt.Sprintf("/api/v1/top/%ss?start=%d&end=%d&step=%d&sort=memory&by=peak&limit=%d", by, from, to, step, limit)
 	if by != "node" {
-		if namespace = j.namespace(); namespace != "" {
-			query += "&namespace=" + namespace
-		}
+		namespace = j.namespace()
+	}
+	return j.checkTop(ctx, by, namespace, pick(j.Rand, 0, 1, 4))
+}
+
+// TopNamespaces is like [Judge.Top] for the first of all namespaces, which an aggregator ranks in two runs.
+func (j *Judge) TopNamespaces(ctx context.Context) error {
+	return j.checkTop(ctx, "namespace", "", pick(j.Rand, 1, 2))
+}
+
+func (j *Judge) checkTop(ctx context.Context, by, namespace string, limit int) error {
+	from, to := j.period()
+	step := Slot * (1 + j.Rand.Int64N(20))
+	query := fmt.Sprintf("/api/v1/top/%ss?start=%d&end=%d&step=%d&sort=memory&by=peak&limit=%d", by, from, to, step, limit)
+	if namespace != "" {
+		query += "&namespace=" + namespace
 	}
 	from -= from % step // the first step is complete
 	got, peakStep, err := j.top(ctx, query)

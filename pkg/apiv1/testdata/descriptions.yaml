@@ -187,6 +187,7 @@
   about: A ranking over a period. CPU has up to three decimals.
   fields:
     items: The items, including those that no longer exist. Items without samples, such as pending pods, are listed only with `q`.
+    also: The items that the parameter `also` selects, unless `items` has them.
     total: The number of all items that match the filters.
     sum: With `step`, the mean usage of all items that match the filters.
     start: With `step`, the time of the first point.

@@ -10,7 +10,8 @@ import (
 // IsCacheable reports whether a [Cache] that has the operation's period can run it.
 func (o *Operation) IsCacheable() bool {
 	isFiltered := o.Text != "" || o.Selection != nil
-	if isFiltered || len(o.Probes) > 0 || !o.Weighted || o.validate() != nil {
+	isPartial := o.Sketches || len(o.Groups) > 0 || len(o.Probes) > 0
+	if isFiltered || isPartial || !o.Weighted || o.validate() != nil {
 		return false
 	}
 	return o.Of == Nodes || (o.Of == Namespaces && o.buckets().width == minBucket)

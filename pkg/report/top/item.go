@@ -67,14 +67,17 @@ func (r *Request) score(s *summary) float64 {
 
 // best sorts scored summaries, and returns those within the limit and the others.
 func (r *Request) best(all []*summary) (best, others []*summary) {
-	slices.SortFunc(all, func(a, b *summary) int {
-		if a.score != b.score {
-			return cmp.Compare(b.score, a.score)
-		}
-		return cmp.Or(a.compare(b.key), slices.Compare(a.nodes, b.nodes))
-	})
+	slices.SortFunc(all, compareScored)
 	n := min(len(all), cmp.Or(r.Limit, len(all)))
 	return all[:n], all[n:]
+}
+
+// compareScored orders summaries as a ranking lists them.
+func compareScored(a, b *summary) int {
+	if a.score != b.score {
+		return cmp.Compare(b.score, a.score)
+	}
+	return cmp.Or(a.compare(b.key), slices.Compare(a.nodes, b.nodes))
 }
 
 // convert returns millicores with three decimals, or whole bytes.

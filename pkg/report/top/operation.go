@@ -21,6 +21,13 @@ type Operation struct {
 	Only []string `json:"only,omitempty"`
 	// Bounds requests the bounds of the groups' buckets. Agents of 52dc209 and ddd9cfb ignore it.
 	Bounds bool `json:"bounds,omitempty"`
+	// Sketches requests sketches of the groups instead of their curves and bounds. It needs Bounds. MaximaOf lists the
+	// metrics whose maxima they have, as in [Probe.Metric]. Agents of earlier releases ignore both.
+	Sketches bool  `json:"sketches,omitempty"`
+	MaximaOf []int `json:"maximaOf,omitempty"`
+	// Groups, if not empty, is the sorted list of the groups to read, as namespace or namespace/name. The node's sum then
+	// has no curves. Agents of earlier releases ignore it.
+	Groups []string `json:"groups,omitempty"`
 	// Probes, if not empty, requests the sums of single slots instead of summaries.
 	Probes []Probe `json:"probes,omitempty"`
 }
@@ -103,6 +110,11 @@ func (n *node) keyOf(pod key) key {
 func (n *node) wants(pod key) bool {
 	if _, found := slices.BinarySearch(n.Only, pod.text()); !found && len(n.Only) > 0 {
 		return false
+	}
+	if len(n.Groups) > 0 {
+		if _, found := slices.BinarySearch(n.Groups, n.keyOf(pod).text()); !found {
+			return false
+		}
 	}
 	return (n.Selection == nil || n.selected[pod.text()]) && (n.Text == "" || strings.Contains(n.keyOf(pod).text(), n.Text))
 }
@@ -216,13 +228,16 @@ func (n *node) summaries() (all []*summary) {
 	for _, g := range n.groups {
 		g.finish(n.Bounds)
 		all = append(all, &g.summary)
-		if n.Step > 0 {
+		if n.Step > 0 && len(n.Groups) == 0 {
 			for m := range g.tracks {
 				n.sum.tracks[m].curve.merge(&g.tracks[m].curve, false)
 			}
 		}
+		if n.Sketches {
+			n.sketch(&g.summary)
+		}
 	}
-	if n.Bounds {
+	if n.Bounds && !n.Sketches {
 		limitBounds(n.groups)
 	}
 	best, others := n.best(own)

@@ -83,7 +83,7 @@ func (f *peakFinder) isInexact(s *search) bool {
 // mayRise reports whether the score of an unlisted group is still uncertain.
 func (f *peakFinder) mayRise(s *search) bool {
 	_, high := s.limits()
-	return exceeds(high, s.peak) || f.By == Change && s.mayBeLower()
+	return exceeds(high, s.peak) || (f.needsLows() && s.mayBeLower())
 }
 
 func (f *peakFinder) probeAll() error {
@@ -110,7 +110,7 @@ func (f *peakFinder) next() []task {
 	}
 	peaks := tasksOf(listed, (*search).peakBuckets)
 	lows := tasksOf(listed, (*search).lowBuckets)
-	if f.By == Change {
+	if f.needsLows() {
 		lows = append(lows, tasksOf(rivals, (*search).lowBuckets)...)
 	}
 	var rest []task
@@ -126,33 +126,42 @@ func (f *peakFinder) next() []task {
 	return nil
 }
 
-// candidates returns the searches of the groups within the limit, and those that may bring another group there.
+// candidates returns the searches of the groups within the limit of any order, and those that may bring another group there.
 func (f *peakFinder) candidates() (listed, rivals []*search) {
-	for _, g := range f.groups {
-		g.score = f.score(g)
-	}
-	best, others := f.best(f.groups)
-	for _, g := range best {
-		listed = append(listed, f.searches[g]...)
-	}
-	for _, g := range others {
-		for _, s := range f.searches[g] {
-			if f.mayReach(s, best[len(best)-1].score) {
+	isListed := map[*search]bool{}
+	isRival := map[*search]bool{}
+	for _, order := range f.orders() {
+		best, others := order.rescore(f.groups)
+		for _, s := range f.searchesOf(best) {
+			if !isListed[s] {
+				isListed[s] = true
+				listed = append(listed, s)
+			}
+		}
+		for _, s := range f.searchesOf(others) {
+			if !isRival[s] && s.mayReach(order, best[len(best)-1].score) {
+				isRival[s] = true
 				rivals = append(rivals, s)
 			}
 		}
 	}
-	return listed, rivals
+	return listed, slices.DeleteFunc(rivals, func(s *search) bool { return isListed[s] })
 }
 
-// mayReach reports whether a search may raise the score of its group to some score.
-func (f *peakFinder) mayReach(s *search, score float64) bool {
-	byExtremes := f.Sort != Name && (f.By == Peak || f.By == Change)
-	if !byExtremes || s.metric != f.Sort.metric() {
+func (f *peakFinder) searchesOf(groups []*summary) (all []*search) {
+	for _, g := range groups {
+		all = append(all, f.searches[g]...)
+	}
+	return all
+}
+
+// mayReach reports whether a search may raise the score of its group in an order to some score.
+func (s *search) mayReach(order *Request, score float64) bool {
+	if !order.ordersByExtremes() || s.metric != order.Sort.metric() {
 		return false
 	}
 	low, high := s.limits()
-	if f.By == Change && !s.group.wasAbsent() {
+	if order.By == Change && !s.group.wasAbsent() {
 		high -= low
 	}
 	return convert(s.metric, high) >= score

@@ -185,6 +185,13 @@ func TestRandomPeaks(t *testing.T) {
 		r.By = []Statistic{Peak, Change}[random.IntN(2)]
 		r.Step = 15 * random.Int64N(30)
 		r.P95OfSlots = seed%3 == 0
+		r.Shortlist = seed%8 >= 2
+		c.edit = func(node string, o *Operation) error {
+			if node == "c" && seed%8 >= 6 {
+				ignoreShortlist(o)
+			}
+			return nil
+		}
 		score := func(name string) float64 {
 			values := sums[name][first:]
 			if r.By == Change {

@@ -17,7 +17,7 @@ type Runner func(o *Operation, nodes []string, add func(node string, record []by
 
 // A Ranking is a [Result] whose items are built one at a time.
 type Ranking struct {
-	// Result has no items.
+	// Result lacks [Result.Items].
 	Result
 	// Readiness, which may be nil, has the readiness of the [Ranking.Objects].
 	Readiness map[state.Ref]*health.Readiness
@@ -66,22 +66,23 @@ func (k key) object() state.Ref {
 // Rank computes a ranking. It calls reserve with each change of its memory, in bytes, and stops if that fails.
 //
 // Most of the items that nodes send do not make the limit. Their points are therefore fetched by a second
-// run, for the items that did.
+// run, for the items that did. For groups, that needs [Request.Shortlist].
 func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, error) {
 	if err := r.validate(); err != nil {
 		return nil, err
 	}
 	r.Weighted = true
 	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}}
-	first := &Operation{Request: r, Curves: r.Limit == 0, Bounds: r.Of.grouped() && !r.MeansOnly}
-	if err := run(first, nil, m.add); err != nil {
+	if err := m.fetch(run); err != nil {
 		return nil, err
 	}
 	ranking := &Ranking{request: &r}
+	var also []*summary
 	if r.Of.grouped() {
 		if err := m.findPeaks(run, &ranking.Result); err != nil {
 			return nil, err
 		}
+		also = r.selectAlso(m.listedGroups())
 	}
 	for k, s := range m.open {
 		delete(m.open, k)
@@ -91,19 +92,32 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 	}
 	ranking.Total = m.total
 	ranking.best, _ = r.best(m.ranked)
-	if r.Step == 0 {
-		return ranking, nil
+	if r.Step > 0 {
+		ranking.setSum(&m.sum)
 	}
-	steps, means := r.grid(r.Step), r
-	ranking.Start, ranking.Step, means.Max = steps.start, r.Step, false
-	for i, into := range [...]*Curve{&ranking.Sum.CPU, &ranking.Sum.Memory} {
-		ranking.seconds[i] = steps.seconds(m.sum.tracks[i].sampled)
-		into.Points = means.points(&m.sum.tracks[i], i, ranking.seconds[i])
+	for _, s := range also {
+		if !slices.Contains(ranking.best, s) {
+			ranking.Also = append(ranking.Also, r.item(s, &ranking.seconds))
+		}
 	}
-	if r.Limit == 0 || r.Of.grouped() {
+	lacksCurves := r.Step > 0 && r.Limit > 0 && !r.Of.grouped()
+	if !lacksCurves {
 		return ranking, nil
 	}
 	return ranking, m.fetchCurves(ranking.best, run)
+}
+
+// setSum sets the steps, and the points of the sum.
+func (r *Ranking) setSum(sum *summary) {
+	means := *r.request
+	means.Max = false
+	steps := means.grid(means.Step)
+	r.Start = steps.start
+	r.Step = steps.width
+	for i, into := range [...]*Curve{&r.Sum.CPU, &r.Sum.Memory} {
+		r.seconds[i] = steps.seconds(sum.tracks[i].sampled)
+		into.Points = means.points(&sum.tracks[i], i, r.seconds[i])
+	}
 }
 
 // A merger merges the records of all nodes.
@@ -122,11 +136,24 @@ type merger struct {
 	lacksBounds bool
 }
 
+// fetch merges the summaries of all items, or of a shortlist.
+func (m *merger) fetch(run Runner) error {
+	if m.usesShortlist() {
+		list := shortlist{merger: m, run: run, candidates: map[key]*candidate{}}
+		return list.fetch()
+	}
+	return run(&Operation{Request: *m.Request, Curves: m.Limit == 0, Bounds: m.Of.grouped() && !m.MeansOnly}, nil, m.add)
+}
+
 func (m *merger) add(node string, record []byte) error {
 	s, err := m.read(record)
 	if err != nil {
 		return err
 	}
+	return m.addSummary(node, s)
+}
+
+func (m *merger) addSummary(node string, s *summary) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if s.name == "" {
@@ -138,7 +165,7 @@ func (m *merger) add(node string, record []byte) error {
 		s.nodes = []string{node}
 	} else if s.until() > 0 {
 		s.nodes = []string{node}
-		m.lacksBounds = m.lacksBounds || s.tracks[cpu].bounds == nil
+		m.lacksBounds = m.lacksBounds || s.lacksBounds()
 	}
 	if !m.Of.spansNodes(s.key, node) {
 		return m.complete(s, 0)
@@ -153,10 +180,15 @@ func (m *merger) add(node string, record []byte) error {
 	return m.reserve(into.size() - before)
 }
 
+// listedGroups returns the open groups that are items of the ranking.
+func (m *merger) listedGroups() []*summary {
+	groups := slices.Collect(maps.Values(m.open))
+	return slices.DeleteFunc(groups, func(s *summary) bool { return !m.listed(s) })
+}
+
 // findPeaks sets the extremes and the percentiles of the groups, and their steps in the result.
 func (m *merger) findPeaks(run Runner, result *Result) error {
-	groups := slices.Collect(maps.Values(m.open))
-	groups = slices.DeleteFunc(groups, func(s *summary) bool { return !m.listed(s) })
+	groups := m.listedGroups()
 	if !m.lacksBounds {
 		finder := peakFinder{Request: m.Request, run: run, reserve: m.reserve, budget: probeBudget, groups: groups}
 		return finder.find(result)

@@ -148,7 +148,13 @@ func TestDamagedRecords(t *testing.T) {
 	for _, of := range []Level{Pods, Namespaces} {
 		r, rejected := request(of, 120, 0), 0
 		r.Step = 30
-		for _, b := range records(t, &Operation{Request: r, Curves: true, Bounds: true}, s) {
+		sent := records(t, &Operation{Request: r, Curves: true, Bounds: true}, s)
+		if of.grouped() {
+			r.Shortlist = true
+			r.Limit = 1
+			sent = append(sent, records(t, &Operation{Request: r, Bounds: true, Sketches: true, MaximaOf: []int{cpu}}, s)...)
+		}
+		for _, b := range sent {
 			for i := range b {
 				for _, damaged := range [][]byte{b[:i], slices.Concat(b[:i], []byte{b[i] + 2}, b[i+1:]), slices.Concat(b[:i], []byte{0xff}, b[i:])} {
 					ranking, err := Rank(r, func(_ *Operation, _ []string, add func(string, []byte) error) error { return add("node", damaged) }, func(int64) error { return nil })

@@ -102,6 +102,10 @@ type Request struct {
 	P95OfSlots bool `json:"-"`
 	// MeansOnly takes the extremes of groups from those means too. It keeps one value for a bucket instead of three.
 	MeansOnly bool `json:"-"`
+	// Also lists further orders of groups. Each adds its first [AlsoLimit] groups to [Result.Also].
+	Also []Order `json:"-"`
+	// Shortlist fetches curves only for the groups that may be listed, at the price of another run. It does not change the result.
+	Shortlist bool `json:"-"`
 }
 
 // NeedsStates reports whether the values depend on the change log.
@@ -111,6 +115,8 @@ func (r *Request) validate() error {
 	switch {
 	case !r.Of.Valid(), r.Limit < 0:
 		return errors.New("the level or the limit of the ranking is invalid")
+	case len(r.Also) > 0 && !r.Of.grouped():
+		return errors.New("only a ranking of groups can have further orders")
 	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To, r.Resolution < 1, r.Resolution > model.BlockSeconds:
 		return errors.New("the period of the ranking is invalid")
 	case r.Step < 0, r.Step > maxTime, r.Step%r.Resolution != 0, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:

@@ -9,6 +9,8 @@ import (
 // in Unix seconds.
 type Result struct {
 	Items []Item `json:"items"`
+	// Also has the items that the further orders select, unless Items has them.
+	Also []Item `json:"also,omitempty"`
 	// Total is the number of items before the limit was applied.
 	Total int `json:"total"`
 	// Start is the time of the first point, and Step the distance between points. Without points, they and

@@ -35,15 +35,23 @@ func (n *node) readSamples(s *state.Source, f *state.Filter) error {
 	}
 	q := n.podQuery(f)
 	var wants func(key) bool
-	if len(names) > 0 || n.Text != "" {
+	isFiltered := len(names) > 0 || len(n.Groups) > 0 || n.Text != ""
+	if isFiltered {
 		wants = n.wants
 	}
-	if len(names) > 0 {
+	switch {
+	case len(names) > 0:
 		pods := make([]key, len(names))
 		for i, name := range names {
 			pods[i].namespace, pods[i].name, _ = strings.Cut(name, "/")
 		}
 		narrow(&q, pods)
+	case len(n.Groups) > 0:
+		namespaces := make([]key, len(n.Groups))
+		for i, name := range n.Groups {
+			namespaces[i].namespace, _, _ = strings.Cut(name, "/")
+		}
+		narrow(&q, namespaces)
 	}
 	podsErr := n.readPods(s, q, wants)
 	return cmp.Or(ownErr, podsErr)

@@ -53,6 +53,8 @@ type summary struct {
 	current int
 	// exists is set if the log has a pod that had not ended by then.
 	exists bool
+	// isSketch is set if the curves are those of [Operation.sketch].
+	isSketch bool
 	// absent holds slots in which some part did not exist. Another part may have samples in them.
 	absent period.Set
 	tracks [2]track
@@ -160,6 +162,9 @@ func (s *summary) sampled() period.Set {
 func (s *summary) until() int64 {
 	return max(s.tracks[cpu].sampled.Bounds().To, s.tracks[memory].sampled.Bounds().To)
 }
+
+// lacksBounds reports whether a part of a group has samples without bounds, as from an agent of 52dc209 or ddd9cfb.
+func (s *summary) lacksBounds() bool { return s.until() > 0 && s.tracks[cpu].bounds == nil }
 
 // merge adds another part of the item. maxima is set if the curves hold maxima.
 func (s *summary) merge(o *summary, maxima bool) {

@@ -50,6 +50,10 @@ type ranking struct {
 	allNamespaces, containers bool
 	// kind, if not empty, restricts a list of workloads.
 	kind state.Kind
+	// hasLimit is set if the user has given --limit, even as 0.
+	hasLimit bool
+	// clusterNodes is the number of nodes, or 0 until it is needed.
+	clusterNodes int
 }
 
 func newTop(o *options) *cobra.Command {
@@ -82,6 +86,7 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
 				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
 			}
+			r.hasLimit = c.Flags().Changed("limit")
 			r.search = strings.ToLower(r.search)
 			if slices.Contains(workloadKindNames(), c.CalledAs()) {
 				r.kind = parseKind(c.CalledAs())
@@ -97,6 +102,7 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 	fs.StringVarP(&r.selector, "selector", "l", "", "count only the pods with these labels, such as app=cart")
 	fs.StringVar(&r.search, "search", "", "list only the names that contain this text")
 	fs.UintVar(&r.limit, "limit", 0, "list only this many; 0 means all")
+	fs.Lookup("limit").Usage += fmt.Sprintf("; above %d nodes, a table of the whole cluster has %d by default", manyNodes, largeClusterRows)
 	if of != top.Nodes {
 		fs.StringVar(&r.node, "node", "", "count only the pods on this node")
 		complete(c, "node", o.completeNodes)
@@ -200,6 +206,10 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 		q.Del("q")
 		q.Set("limit", "0")
 	}
+	hasDefaultLimit := r.mayLimit(q, names) && r.isLargeCluster(ctx, c)
+	if hasDefaultLimit {
+		q.Set("limit", strconv.Itoa(largeClusterRows))
+	}
 	list, err := r.rank(ctx, c, level, r.period, parseOrder(r.sort), q)
 	if err != nil {
 		return nil, err
@@ -219,6 +229,10 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 			return nil, err
 		}
 		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return e.Kind != r.kind })
+	}
+	if hasDefaultLimit {
+		list.Items = list.Items[:min(len(list.Items), largeClusterRows)]
+		return remarkLimit(list), nil
 	}
 	if r.limit > 0 { // It may also omit a node that was added as lost.
 		list.Items = list.Items[:min(len(list.Items), int(r.limit))]
@@ -274,7 +288,7 @@ func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p pe
 	now := o.now()
 	list := &usages{
 		At: p.until(now).UTC().Format(time.RFC3339), Since: obs.Duration(p.since), Items: make([]entity, len(resp.Items)),
-		PeakStep: resp.PeakStep, P95Step: resp.P95Step, StatesError: resp.StatesError, of: of, period: p, order: by, now: now,
+		PeakStep: resp.PeakStep, P95Step: resp.P95Step, StatesError: resp.StatesError, of: of, total: resp.Total, period: p, order: by, now: now,
 	}
 	for i, item := range resp.Items {
 		list.Items[i] = newEntity(item)

@@ -32,6 +32,8 @@ type usages struct {
 	order    order
 	now      time.Time
 	coverage coverage
+	// total is the number of items before the limit was applied.
+	total int
 	// where describes the selection, for messages.
 	where string
 	// unknown holds the requested names whose data is missing, for messages.

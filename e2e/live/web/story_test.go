@@ -76,6 +76,8 @@ func TestStory_Slow(t *testing.T) {
 		{"times in warnings", testWarningTimes},
 		{"groups of nodes", testNodeGroups},
 		{"filter", testFilter},
+		{"one ranking for a day", testOneRanking},
+		{"rows on demand", testRowsOnDemand},
 		{"nothing to find", testAbsence},
 		{"time field", testTimeField},
 		{"order and zone in links", testSharedLink},

@@ -1,29 +1,22 @@
 // Usage split into its parts: stacked charts of CPU and memory, and a ranked
 // table.
-import { period } from './api.js';
 import { assignColors, bandColors } from './bandcolors.js';
 import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
 import { MemoryGrowth, growsBy, maxPods } from './growth.js';
 import { lacksPods, readyText } from './health.js';
-import { highest, newestSlot, resolution, stepFor } from './history.js';
+import { highest, newestSlot, resolution } from './history.js';
 import { peaksOf } from './peaks.js';
 import { Pace, curve, ending, metrics, order, saveRanking, statColumns, toRow } from './ranking.js';
+import { RankingRequest, maxBands, maxLimit } from './rankingrequest.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
 import { count, duration, moment, withUnit } from './units.js';
 
-const maxBands = 6; // of one chart
 const minBandsShare = 0.1; // of a chart's height; below it, each band has only a pixel or two
 const longStep = 120; // seconds; the mean of such a step can hide a spike
-const maxRows = 100;
-const maxLimit = 1000; // of /api/v1/top
-const hour = 3600; // seconds; a ranking of at most this time needs no search for peaks
 const typingPause = 400; // milliseconds before the nodes are queried for a filter
-
-// points is the number of steps that a chart has at most.
-export const points = 150;
 
 // kinds has the noun and the view of each kind of part.
 const kinds = {
@@ -42,11 +35,12 @@ export class Breakdown {
     Object.assign(this, { page, filter, marks: [], extras: {}, pace: new Pace(time) });
     this.of = choices.includes(options.of) ? options.of : choices[0];
     this.showsTotal = this.of === choices[0]; // A view opens with its whole usage.
+    this.request = new RankingRequest(page, this.of, filter);
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
       ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }) }));
     this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: 'memoryPeak', some, text: row => [row.namespace, row.name].filter(Boolean).join('/'),
       csv: () => saveRanking(page, this.of, filter, rows => this.list.sorted(this.list.matching(rows))),
-      ordered: () => this.reload(0), filtered: () => this.reload(typingPause) });
+      ordered: () => this.reload(0), extended: () => this.reload(0), filtered: () => this.reload(typingPause) });
     this.growth = this.of === 'pods' ? new MemoryGrowth(page) : undefined;
     this.choices = choices.map(kind => h('a', { 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
     this.charts = h('div', { class: 'breakdown' },
@@ -93,12 +87,12 @@ export class Breakdown {
     if (this.pace.due) await this.load();
   }
 
-  // reload fetches the ranking again after some milliseconds, unless the table has all parts.
+  // reload fetches the table's rows after some milliseconds, unless it has them.
   reload(delay) {
     if (!this.ranked) return;
     this.showTable();
     clearTimeout(this.timer);
-    const load = () => this.rows.length === this.ranked.total ? this.updateGrowth(true) : this.load(true);
+    const load = () => this.isOutdated ? this.loadRows() : this.updateGrowth(true);
     this.timer = setTimeout(() => load().catch(() => { this.pace.next = 0; }), delay); // the next refresh shows a failure
   }
 
@@ -109,37 +103,88 @@ export class Breakdown {
     this.showTable();
   }
 
-  // forced is set if the user has changed the table.
-  async load(forced = false) {
-    const { page } = this, { time } = page.state, wanted = order(this.list.sort), mine = this.loading = {};
-    const step = stepFor(time.seconds, points);
-    const when = periodOf(time, step);
-    // With all namespaces in one response, the charts and other orders need no further ranking.
-    const limit = this.of === 'namespaces' && time.seconds <= hour ? maxLimit : maxRows;
-    const rank = parameters => page.get(`top/${this.of}`, { ...this.filter, step, ...when, ...parameters });
-    // The page shows no percentile. During an update, an aggregator of ddd9cfb may reject the parameter.
-    const get = parameters => rank({ ...parameters, p95: 'means' }).catch(error => error.status === 400 ? rank(parameters) : Promise.reject(error));
-    const ranked = await get({ ...wanted, limit });
-    // The largest parts of a chart may be beyond the table's limit.
-    const by = time.start ? 'change' : 'peak';
-    const lacking = ranked.items.length < ranked.total ? Object.keys(metrics).filter(sort => sort !== wanted.sort || by !== wanted.by) : [];
-    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ sort, by, limit: maxBands })])));
-    const q = ranked.items.length < ranked.total && this.list.filter;
-    const found = q ? await get({ ...wanted, q, limit }) : ranked;
-    // The maxima of each step take another query, which is too expensive for a whole cluster.
-    const needsMaxima = ranked.step >= longStep && this.of === 'pods' && Object.keys(this.filter).length > 0;
-    // Without them, the charts still have the highest peak of each part.
-    const maxima = needsMaxima ? await get({ ...wanted, limit, agg: 'max' }).catch(() => ranked) : ranked;
+  /** Loads the table and the charts. */
+  async load() {
+    const mine = this.loading = {};
+    const { request } = this;
+    const wanted = request.forTable(this.list);
+    const q = this.list.filter;
+    const ranked = await request.get(wanted, Object.keys(metrics));
+    const needsMaxima = ranked.step >= longStep && this.of === 'pods' && !request.isOfCluster; // Too expensive for a whole cluster.
+    const [responses, found, maxima] = await Promise.all([
+      Promise.all(this.parts.map(({ metric }) => this.bandsOf(metric, ranked, wanted))),
+      q && !hasAll(ranked) ? request.get({ ...wanted, q }) : ranked,
+      // Without them, the charts still have the highest peak of each part.
+      needsMaxima ? request.get({ ...wanted, agg: 'max' }).catch(() => undefined) : undefined,
+    ]);
     if (mine !== this.loading) return; // the user has changed the table
-    this.maxima = maxima === ranked ? undefined : maxima;
-    Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, maxima, ...more.values()].map(({ coverage }) => coverage)) });
-    for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
+    this.parts.forEach((part, i) => { part.response = responses[i]; });
+    Object.assign(this, { ranked, maxima, found, loaded: { ...wanted, q }, rows: ranked.items.map(toRow), asOf: newestSlot() });
+    this.reportCoverage();
     this.choose();
     this.pace.after(this.coverage);
-    this.report(`usage of ${this.of}`, this.coverage);
     this.showCharts();
     this.showTable();
-    await this.updateGrowth(forced);
+    if (this.isOutdated) this.reload(typingPause); // The table has changed during the first load.
+    await this.updateGrowth(false);
+  }
+
+  /**
+   * @param {string} metric
+   * @param {Schemas['Tops'] & {hasBands: boolean}} ranked the table's ranking
+   * @param {{sort: string, by: string}} wanted its order
+   * @returns {Promise<Schemas['Tops']>} a ranking with the largest parts of a chart, which may be beyond the table's limit
+   */
+  async bandsOf(metric, ranked, wanted) {
+    const { sort, by } = this.request.forChart(metric);
+    const hasOrder = sort === wanted.sort && by === wanted.by;
+    const suffices = hasAll(ranked) || ranked.hasBands || hasOrder;
+    return suffices ? ranked : this.request.get({ sort, by, limit: maxBands });
+  }
+
+  /** Loads the rows for the table's order, filter and length. The charts stay as they are. */
+  async loadRows() {
+    const mine = this.loading = {};
+    const wanted = this.request.forTable(this.list);
+    const q = this.list.filter;
+    const found = await this.request.get(q ? { ...wanted, q } : wanted);
+    if (mine !== this.loading) return;
+    this.found = found;
+    this.loaded = { ...wanted, q };
+    if (!q) this.rows = found.items.map(toRow);
+    this.reportCoverage();
+    if (!found.coverage.complete) this.pace.after(this.coverage); // It schedules a retry.
+    this.showTable();
+    if (this.isOutdated) this.reload(typingPause);
+    await this.updateGrowth(true);
+  }
+
+  /** @returns {boolean} whether the loaded rows may lack some that the table should show */
+  get isOutdated() {
+    const { found, loaded, list } = this;
+    const isUnfiltered = !loaded.q || found === this.ranked;
+    if (hasAll(found) && (isUnfiltered || loaded.q === list.filter)) return false;
+    const { sort, by, limit } = this.request.forTable(list);
+    const hasSameOrder = loaded.sort === sort && loaded.by === by;
+    return !hasSameOrder || loaded.q !== list.filter || loaded.limit < limit;
+  }
+
+  reportCoverage() {
+    const responses = new Set([this.ranked, this.found, this.maxima, ...this.parts.map(part => part.response)]);
+    this.coverage = merge([...responses].filter(Boolean).map(({ coverage }) => coverage));
+    this.report(`usage of ${this.of}`, this.coverage);
+  }
+
+  /** @returns {string} a note if the table's rows may not be the first of all in its order */
+  aboutMissingRows() {
+    const { found, list, request } = this;
+    if (this.isOutdated) return 'Loading the rows…';
+    const isAtLimit = list.some >= maxLimit;
+    if (hasAll(found) || (request.followsOrder(list) && !isAtLimit)) return '';
+    const rows = found.items.length.toLocaleString('en');
+    const isByName = order(list.sort).sort === 'name';
+    const which = isByName ? `the first ${rows} by full name` : `the ${rows} with the highest values in the sorted column`;
+    return `The table has only ${which}. The filter and the CSV file cover all.`;
   }
 
   // choose selects the parts of the charts, which share their colours. The part that changed most is on top, where it
@@ -205,7 +250,9 @@ export class Breakdown {
   }
 
   showTable() {
-    const { page, found, coverage, list, ranked: { total, peakStep, statesError } } = this, { time } = page.state, { noun } = kinds[this.of];
+    const { page, found, coverage, list, ranked: { total } } = this, { time } = page.state, { noun } = kinds[this.of];
+    const { peakStep, statesError } = found;
+    const unloaded = this.loaded.q === list.filter ? found.total - found.items.length : 0;
     const rows = found.items.map(toRow).map(row => ({ ...row, growth: this.growth?.of(row).slice(0, 1).map(growsBy)[0] }));
     const name = row => [h('a', { href: this.link(row) }, row.name),
       row.namespace && !this.filter.namespace && h('small', {}, h('a', { href: page.link('ns', row.namespace) }, row.namespace)),
@@ -216,35 +263,27 @@ export class Breakdown {
       tag(row.restarts > (row.oomKills ?? 0) && count(row.restarts, 'restart'), 'warm'),
       tag(ending(this.of === 'nodes' ? { ...row, node: row.name } : row, coverage))];
     const note = [
-      rows.length < found.total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
+      this.aboutMissingRows(),
       time.start && `The change is the peak minus the lowest value. A ${noun} that started or ended counts from 0.`,
       peakStep > resolution && `Peaks may be those of means over ${duration(peakStep)}.`,
       !time.start && this.pace.slots > 1 && `The values are from ${moment(this.asOf)}.`,
       this.growth && !this.growth.off && rows.length > maxPods && `Only the first ${maxPods} are checked for growing memory.`,
       statesError && `Workloads and restarts may be absent: ${statesError}`,
     ].filter(Boolean).join(' ');
-    list.show(rows, { title: counted(total, noun, coverage), note: rows.length ? note : '', columns: [
+    list.show(rows, { title: counted(total, noun, coverage), note: rows.length || this.isOutdated ? note : '', unloaded, maxRows: maxLimit, columns: [
       { key: 'name', title: noun[0].toUpperCase() + noun.slice(1), value: row => `${row.name}/${row.namespace}`, cell: name },
       ...statColumns(time, rows, list.sort)] });
   }
 }
 
+/** @param {Schemas['Tops']} ranking */
+const hasAll = ranking => ranking.items.length >= ranking.total;
+
 // candidates returns the parts for a chart, alternately by peak and by change, so that a small part with a spike gets a band too.
 function candidates({ metric, response }) {
-  const rows = response.items.map(toRow).filter(row => row[`${metric}Peak`] > 0);
+  const rows = [...response.items, ...response.also ?? []].map(toRow).filter(row => row[`${metric}Peak`] > 0);
   const [largest, changed] = ['Peak', 'Change'].map(name => rows.toSorted((a, b) => b[metric + name] - a[metric + name]));
   return [...new Set(largest.flatMap((row, i) => [row, changed[i]]))].slice(0, maxBands);
-}
-
-/**
- * The server rounds the start down to the step, so the last hour would often have one slot too many.
- * @param {Time} time
- * @param {number} step
- * @returns {Record<string, number>} the parameters that select the time
- */
-function periodOf(time, step) {
-  const isLastHour = !time.start && time.seconds === hour;
-  return isLastHour && step > resolution ? { window: hour - resolution } : period(time);
 }
 
 /**

@@ -39,6 +39,10 @@ export class Table {
   rows = [];
   /** @type {Child} */
   note = '';
+  /** The number of further rows that the server has for the same order and filter. */
+  unloaded = 0;
+  /** The number of rows that can be loaded. */
+  maxRows = Infinity;
   heading = h('h2', { hidden: true });
   body = h('div');
   /** The state of a download. */
@@ -64,6 +68,7 @@ export class Table {
    *   the value of the first column.
    * @param {() => void} [config.ordered] Is called when the user changes the order.
    * @param {() => void} [config.filtered] Is called when the user changes the filter.
+   * @param {() => void} [config.extended] Is called when the user requests more rows.
    * @param {Format<Row>} [config.csv] The exported file. The default has the table's columns.
    */
   constructor(config) {
@@ -77,6 +82,7 @@ export class Table {
       text,
       ordered,
       filtered,
+      extended,
     } = config;
     /** @type {Record<string, string | undefined>} */
     const options = here().options;
@@ -89,6 +95,7 @@ export class Table {
     this.some = some;
     this.text = text;
     this.ordered = ordered;
+    this.extended = extended;
     this.csv = config.csv;
     this.download = csvButton(title.toLowerCase() || 'table', () => this.save());
     this.download.hidden = true;
@@ -119,10 +126,19 @@ export class Table {
 
   /**
    * @param {Row[]} rows
-   * @param {{title?: string, columns?: Column<Row>[], note?: Child, csv?: Format<Row>}} [changes]
+   * @param {object} [changes]
+   * @param {string} [changes.title]
+   * @param {Column<Row>[]} [changes.columns]
+   * @param {Child} [changes.note]
+   * @param {Format<Row>} [changes.csv]
+   * @param {number} [changes.unloaded]
+   * @param {number} [changes.maxRows]
    */
-  show(rows, { title = this.title, columns = this.columns, note, csv = this.csv } = {}) {
+  show(rows, changes = {}) {
+    const { title = this.title, columns = this.columns, note, csv = this.csv } = changes;
     this.rows = rows;
+    this.unloaded = changes.unloaded ?? 0;
+    this.maxRows = changes.maxRows ?? Infinity;
     this.title = title;
     this.columns = columns;
     this.note = note;
@@ -150,6 +166,8 @@ export class Table {
   draw() {
     const rows = this.sorted(this.matching());
     const shown = rows.slice(0, this.some);
+    const total = rows.length + this.unloaded;
+    const hasMore = this.some < Math.min(total, this.maxRows);
     this.heading.textContent = this.title;
     this.heading.hidden = !this.title;
     this.skip.hidden = !rows.length;
@@ -177,9 +195,9 @@ export class Table {
             shown.map(row => this.row(row)),
           ),
         ),
-      this.filter && h('p', { class: 'soft' }, `Rows that match the filter: ${rows.length.toLocaleString('en')}.`),
+      this.filter && h('p', { class: 'soft' }, `Rows that match the filter: ${total.toLocaleString('en')}.`),
       this.note && h('p', { class: 'soft' }, this.note),
-      rows.length > shown.length && this.more(rows.length - shown.length),
+      hasMore && this.more(total - this.some),
     );
   }
 
@@ -199,6 +217,7 @@ export class Table {
     const onclick = () => {
       this.some += batch;
       this.draw();
+      this.extended?.();
     };
     const text = hidden > batch ? `Show ${batch} more of ${hidden.toLocaleString('en')}` : `Show ${hidden} more`;
     return h('button', { type: 'button', class: 'more', 'data-key': 'more', onclick }, text);

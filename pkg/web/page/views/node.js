@@ -1,13 +1,14 @@
 // One node: its problems, its usage by pod, its requests, its volumes, its events and, if it is gone, how it ended.
 import { AlertHistory } from '../alerthistory.js';
 import { debug, node as own, ownFailure } from '../api.js';
-import { Breakdown, points } from '../breakdown.js';
+import { Breakdown } from '../breakdown.js';
 import { Chart } from '../chart.js';
 import { ofInterfaces, ofNode } from '../collected.js';
 import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, newest, pressures } from '../history.js';
 import { Problems } from '../problems.js';
+import { points } from '../rankingrequest.js';
 import { wholeRange } from '../retention.js';
 import { day, here } from '../state.js';
 import { Timeline } from '../timeline.js';

@@ -73,7 +73,7 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 		}
 	}
 	if ignored.Load() == 0 {
-		f.t.Error("no ranking has requested sketches")
+		f.t.Error("no ranking has requested synopses")
 	}
 	if j.Incomplete == 0 {
 		f.t.Error("no result reported missing nodes")

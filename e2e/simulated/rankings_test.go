@@ -43,14 +43,14 @@ func (n *node) onRankings(edit func(*top.Operation) bool) {
 	})
 }
 
-// ignoreShortlists lets the agent run rankings as an earlier release does. It returns the number of requests for sketches.
+// ignoreShortlists lets the agent run rankings as an earlier release does. It returns the number of requests for synopses.
 func (n *node) ignoreShortlists() *atomic.Int64 {
 	var ignored atomic.Int64
 	n.onRankings(func(o *top.Operation) bool {
-		if o.Sketches {
+		if o.Synopses {
 			ignored.Add(1)
 		}
-		o.Sketches = false
+		o.Synopses = false
 		o.MaximaOf = nil
 		o.Groups = nil
 		return true
@@ -85,10 +85,10 @@ func TestNodeFailsBetweenTheRunsOfARanking(t *testing.T) {
 			want := c.all[0].rank(path)
 			var failed atomic.Bool
 			c.nodes["node-2"].onRankings(func(o *top.Operation) bool {
-				if !o.Sketches {
+				if !o.Synopses {
 					failed.Store(true)
 				}
-				return o.Sketches
+				return o.Synopses
 			})
 			got := c.all[0].rank(path)
 			isReported := !got.Coverage.Complete && len(got.Coverage.Missing) == 1 && got.Coverage.Missing[0].Node == "node-2"

@@ -10,7 +10,7 @@ import (
 // IsCacheable reports whether a [Cache] that has the operation's period can run it.
 func (o *Operation) IsCacheable() bool {
 	isFiltered := o.Text != "" || o.Selection != nil
-	isPartial := o.Sketches || len(o.Groups) > 0 || len(o.Probes) > 0
+	isPartial := o.Synopses || len(o.Groups) > 0 || len(o.Probes) > 0
 	if isFiltered || isPartial || !o.Weighted || o.validate() != nil {
 		return false
 	}

@@ -9,21 +9,21 @@ import (
 // floorBytes is the memory of an entry of [candidate.floors].
 const floorBytes = 64
 
-// A candidate is the sum of a group's sketches. Its nodes are those with samples, in no order.
+// A candidate is the sum of a group's synopses. Its nodes are those with samples, in no order.
 type candidate struct {
 	summary
 	// floors adds up the lowest values of the parts whose samples have no gap, by metric and sampled period.
 	floors [2]map[period.Period]float64
 }
 
-// add adds a node's sketch. The floors are kept only if needsLows is set.
-func (c *candidate) add(node string, sketch *summary, needsLows bool) {
-	c.merge(sketch, false)
-	if sketch.until() > 0 {
+// add adds a node's synopsis. The floors are kept only if needsLows is set.
+func (c *candidate) add(node string, synopsis *summary, needsLows bool) {
+	c.merge(synopsis, false)
+	if synopsis.until() > 0 {
 		c.nodes = append(c.nodes, node)
 	}
-	for m := range sketch.tracks {
-		t := &sketch.tracks[m]
+	for m := range synopsis.tracks {
+		t := &synopsis.tracks[m]
 		if !needsLows || len(t.sampled) != 1 {
 			continue
 		}

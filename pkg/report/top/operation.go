@@ -21,9 +21,9 @@ type Operation struct {
 	Only []string `json:"only,omitempty"`
 	// Bounds requests the bounds of the groups' buckets. Agents of 52dc209 and ddd9cfb ignore it.
 	Bounds bool `json:"bounds,omitempty"`
-	// Sketches requests sketches of the groups instead of their curves and bounds. It needs Bounds. MaximaOf lists the
+	// Synopses requests synopses of the groups instead of their curves and bounds. It needs Bounds. MaximaOf lists the
 	// metrics whose maxima they have, as in [Probe.Metric]. Agents of earlier releases ignore both.
-	Sketches bool  `json:"sketches,omitempty"`
+	Synopses bool  `json:"synopses,omitempty"`
 	MaximaOf []int `json:"maximaOf,omitempty"`
 	// Groups, if not empty, is the sorted list of the groups to read, as namespace or namespace/name. The node's sum then
 	// has no curves. Agents of earlier releases ignore it.
@@ -233,11 +233,11 @@ func (n *node) summaries() (all []*summary) {
 				n.sum.tracks[m].curve.merge(&g.tracks[m].curve, false)
 			}
 		}
-		if n.Sketches {
-			n.sketch(&g.summary)
+		if n.Synopses {
+			n.toSynopsis(&g.summary)
 		}
 	}
-	if n.Bounds && !n.Sketches {
+	if n.Bounds && !n.Synopses {
 		limitBounds(n.groups)
 	}
 	best, others := n.best(own)

@@ -152,7 +152,7 @@ func TestDamagedRecords(t *testing.T) {
 		if of.grouped() {
 			r.Shortlist = true
 			r.Limit = 1
-			sent = append(sent, records(t, &Operation{Request: r, Bounds: true, Sketches: true, MaximaOf: []int{cpu}}, s)...)
+			sent = append(sent, records(t, &Operation{Request: r, Bounds: true, Synopses: true, MaximaOf: []int{cpu}}, s)...)
 		}
 		for _, b := range sent {
 			for i := range b {

@@ -29,16 +29,16 @@ const boundsMark = -2
 // probedMark begins the record of a probe. It is followed by the probe's index, and the sum in each of its slots.
 const probedMark = -3
 
-// sketchMark precedes the record of a group's sketch.
-const sketchMark = -4
+// synopsisMark precedes the record of a group's synopsis.
+const synopsisMark = -4
 
 var errCorrupt = errors.New("corrupt summary of a ranking")
 
 // appendRecord appends the record of a summary.
 func (r *Request) appendRecord(b []byte, s *summary) []byte {
 	units := [2]int64{r.Resolution, r.Resolution}
-	if s.isSketch {
-		b = appendNumbers(b, sketchMark)
+	if s.isSynopsis {
+		b = appendNumbers(b, synopsisMark)
 	}
 	if s.tracks[cpu].bounds != nil {
 		b = appendNumbers(b, boundsMark)
@@ -137,7 +137,7 @@ func (t *track) unit() int64 {
 }
 
 // hasMaxima reports whether the curves of a summary hold maxima. Those of a node's sum never do.
-func (r *Request) hasMaxima(s *summary) bool { return s.isSketch || (r.maxima() && s.name != "") }
+func (r *Request) hasMaxima(s *summary) bool { return s.isSynopsis || (r.maxima() && s.name != "") }
 
 func whole(v float64) int64 { return int64(min(v, 1<<62)) }
 
@@ -167,7 +167,7 @@ func appendSet(b []byte, s period.Set) []byte {
 // read decodes a record. It does not panic on any input, and does not retain b.
 func (r *Request) read(b []byte) (*summary, error) {
 	d, s := decoder{rest: b}, new(summary)
-	s.isSketch = d.skip(sketchMark)
+	s.isSynopsis = d.skip(synopsisMark)
 	hasBounds := d.skip(boundsMark)
 	sent := *r // the request as the node has run it
 	sent.Weighted = d.skip(weightedMark)

@@ -6,7 +6,7 @@ import (
 )
 
 // A node rarely has two pods of one group, so the curves of all groups are as large as the curves of all pods. With a
-// shortlist, all nodes send only sketches, which bound each score. Only the groups that may be listed get their curves.
+// shortlist, all nodes send only synopses, which bound each score. Only the groups that may be listed get their curves.
 
 // MaxNamedGroups limits [Operation.Groups], which each node receives whole. If more are needed, nodes send all their groups.
 const MaxNamedGroups = 300
@@ -19,14 +19,14 @@ type shortlist struct {
 	candidates map[key]*candidate
 }
 
-// usesShortlist reports whether the first run requests sketches.
+// usesShortlist reports whether the first run requests synopses.
 func (r *Request) usesShortlist() bool {
 	return r.Shortlist && r.Of.grouped() && r.Limit > 0 && !r.MeansOnly
 }
 
 // fetch sets the sum, opens the groups that may be listed, and counts the others.
 func (l *shortlist) fetch() error {
-	if err := l.fetchSketches(); err != nil {
+	if err := l.fetchSynopses(); err != nil {
 		return err
 	}
 	if err := l.fetchGroups(l.favorites); err != nil {
@@ -46,9 +46,9 @@ func (l *shortlist) fetch() error {
 	return l.reserve(-bytes)
 }
 
-// fetchSketches sets the sum and the candidates.
-func (l *shortlist) fetchSketches() error {
-	o := &Operation{Request: *l.Request, Bounds: true, Sketches: true}
+// fetchSynopses sets the sum and the candidates.
+func (l *shortlist) fetchSynopses() error {
+	o := &Operation{Request: *l.Request, Bounds: true, Synopses: true}
 	for _, order := range l.orders() {
 		if order.ordersByExtremes() {
 			o.MaximaOf = append(o.MaximaOf, order.Sort.metric())
@@ -63,27 +63,27 @@ func (l *shortlist) fetchSketches() error {
 			return l.addSummary(node, s)
 		}
 		lacksBounds := false
-		if !s.isSketch { // The agent is of an earlier release.
+		if !s.isSynopsis { // The agent is of an earlier release.
 			lacksBounds = s.lacksBounds()
-			o.sketch(s)
+			o.toSynopsis(s)
 		}
-		return l.addSketch(node, s, lacksBounds)
+		return l.addSynopsis(node, s, lacksBounds)
 	})
 }
 
-func (l *shortlist) addSketch(node string, sketch *summary, lacksBounds bool) error {
+func (l *shortlist) addSynopsis(node string, synopsis *summary, lacksBounds bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lacksBounds = l.lacksBounds || lacksBounds
 	var before int64
-	c := l.candidates[sketch.key]
+	c := l.candidates[synopsis.key]
 	if c == nil {
-		c = &candidate{summary: summary{key: sketch.key}}
-		l.candidates[sketch.key] = c
+		c = &candidate{summary: summary{key: synopsis.key}}
+		l.candidates[synopsis.key] = c
 	} else {
 		before = c.size()
 	}
-	c.add(node, sketch, l.needsLows())
+	c.add(node, synopsis, l.needsLows())
 	return l.reserve(c.size() - before)
 }
 

@@ -22,7 +22,7 @@ var releases = []func(*Operation){
 }
 
 func ignoreShortlist(o *Operation) {
-	o.Sketches = false
+	o.Synopses = false
 	o.MaximaOf = nil
 	o.Groups = nil
 }
@@ -112,7 +112,7 @@ func TestAlsoHasTheItemsOfOtherRankings(t *testing.T) {
 	}
 }
 
-// A node fails after it has sent its sketches. The items must be those of the other nodes.
+// A node fails after it has sent its synopses. The items must be those of the other nodes.
 func TestNodeFailsBetweenTheRuns(t *testing.T) {
 	const slots = 600
 	for seed := range uint64(8) {
@@ -127,7 +127,7 @@ func TestNodeFailsBetweenTheRuns(t *testing.T) {
 		r.Shortlist = true
 		withoutB := func(o *Operation, nodes []string, add func(string, []byte) error) error {
 			return c.run(o, nodes, func(node string, record []byte) error {
-				if node == "b" && !o.Sketches {
+				if node == "b" && !o.Synopses {
 					return nil
 				}
 				return add(node, record)

@@ -53,8 +53,8 @@ type summary struct {
 	current int
 	// exists is set if the log has a pod that had not ended by then.
 	exists bool
-	// isSketch is set if the curves are those of [Operation.sketch].
-	isSketch bool
+	// isSynopsis is set if the curves are those of [Operation.toSynopsis].
+	isSynopsis bool
 	// absent holds slots in which some part did not exist. Another part may have samples in them.
 	absent period.Set
 	tracks [2]track

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// sketchParts is the number of parts of the period for which a sketch has a maximum. With a single part, the
+// synopsisParts is the number of parts of the period for which a synopsis has a maximum. With a single part, the
 // old and the new pods of each rollout would add up in the bound of the peak.
-const sketchParts = 12
+const synopsisParts = 12
 
-// sketch reduces a node's part of a group to a few numbers. It drops the bounds and the curves. The metrics
-// in [Operation.MaximaOf] get a curve of at most sketchParts maxima instead.
-func (o *Operation) sketch(s *summary) {
-	s.isSketch = true
+// toSynopsis reduces a node's part of a group to a few numbers. It drops the bounds and the curves. The metrics
+// in [Operation.MaximaOf] get a curve of at most synopsisParts maxima instead.
+func (o *Operation) toSynopsis(s *summary) {
+	s.isSynopsis = true
 	for m := range s.tracks {
 		t := &s.tracks[m]
 		var maxima curve
@@ -27,7 +27,7 @@ func (o *Operation) sketch(s *summary) {
 // coarseMaxima returns a value for each part of the period that no sum in it exceeds. Without bounds, that holds only for the
 // means of buckets, which a ranking then takes as its peaks.
 func (t *track) coarseMaxima(buckets grid) (maxima curve) {
-	parts := min(sketchParts, buckets.n)
+	parts := min(synopsisParts, buckets.n)
 	for bucket, seconds := range buckets.seconds(t.sampled) {
 		if seconds == 0 {
 			continue

@@ -45,6 +45,7 @@ func mixedFleet(t *testing.T) *recordedFleet {
 		f.collect("node-1", "container_memory_cache", recently, gauge, container...)
 		for _, device := range []string{"vda", "vdb"} {
 			f.collect("node-1", "container_fs_reads_total", recently, counter(), append(container, "device", device)...)
+			f.collect("node-1", "container_fs_writes_total", recently, counter(), append(container, "device", device)...)
 		}
 	}
 	f.collect("node-1", "node_network_receive_bytes_total", recently, counter(), "device", "ens5")
@@ -114,6 +115,13 @@ func (g queryGenerator) query() (text string, ranks bool) {
 		text = g.oneOf("", "", "8 * ") + text
 		text += " * on (namespace, pod) group_left (" + g.oneOf("", "workload", "workload, workload_type") + ") " + owners + offset
 		grouping = g.oneOf("", "by (workload)", "by (namespace, workload_type)", "by (node, workload, container)")
+	}
+	switch g.IntN(12) {
+	case 0:
+		text = "8 * " + text
+	case 1:
+		devices := func() string { return g.oneOf("", `device="vda"`, `namespace="shop"`) }
+		text = fmt.Sprintf("rate(container_fs_reads_total{%s}[5m]) + rate(container_fs_writes_total{%s}[5m])", devices(), devices())
 	}
 	if g.IntN(5) > 0 {
 		text = fmt.Sprintf("%s %s (%s)", g.oneOf("sum", "sum", "min", "max", "count", "avg", "group"), grouping, text)

@@ -10,6 +10,7 @@
 //	ratio.go       a compared quotient, which lets nodes omit groups of both operands
 //	reduction.go   a function of a subquery that is one pushdown
 //	workloads.go   the join with workloads
+//	equivalent.go  an aggregation that nodes can compute in another form
 //	objects.go     an aggregation of series about Kubernetes objects
 //	sides.go       a filter whose result narrows the other side of its operator
 //	inline.go      a rule whose definition nodes can aggregate

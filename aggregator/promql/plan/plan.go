@@ -94,6 +94,9 @@ func (p *planner) rewrite(e parser.Expr, at seriesset.Steps) parser.Expr {
 		if joined := p.planWorkloads(x, at); joined != nil {
 			return joined
 		}
+		if equal := p.equivalent(x, at); equal != nil {
+			return p.rewrite(equal, at)
+		}
 		if plan := p.planTop(x, at); plan != nil {
 			x.Expr = p.placeholder(plan)
 		} else {

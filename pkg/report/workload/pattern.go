@@ -15,6 +15,9 @@ const (
 	alphabet     = "bcdfghjklmnpqrstvwxz2456789"
 )
 
+// GeneratedName is a regular expression for the names of pods with a random suffix. Such a name occurs on one node only.
+const GeneratedName = ".*-[" + alphabet + "]{5}"
+
 // A Suffix is the part of a pod's name that distinguishes the pods of one controller.
 type Suffix string
 

@@ -75,12 +75,12 @@ func (s *Source) Volumes(ctx context.Context, q apiv1.TrendRequest) (apiv1.Volum
 	}
 	r := trend.NewReader(s.Evaluator, q.At, q.Timeout)
 	all := selectVolumes(ctx, r, q)
-	slices.SortFunc(all, func(a, b *volume) int {
-		return cmp.Or(cmp.Compare(max(b.Used, b.InodesUsed), max(a.Used, a.InodesUsed)), labels.Compare(a.labels, b.labels))
-	})
+	slices.SortFunc(all, fullestFirst)
 	listed := all[:min(len(all), q.Limit)]
-	addGrowth(ctx, r, claims, listed)
-	addGrowth(ctx, r, fileSystems, listed)
+	moved := addGrowth(ctx, r, claims, listed, q.Node)
+	addGrowth(ctx, r, claims, moved, "")
+	addGrowth(ctx, r, fileSystems, listed, "")
+	slices.SortFunc(listed, fullestFirst) // Some may have turned out to have no limit of inodes.
 	list := apiv1.VolumeList{Volumes: []apiv1.Volume{}, Total: len(all)}
 	for _, v := range listed {
 		list.Volumes = append(list.Volumes, v.Volume)
@@ -88,6 +88,10 @@ func (s *Source) Volumes(ctx context.Context, q apiv1.TrendRequest) (apiv1.Volum
 	covered, err := r.Finish()
 	grant.Redact(&covered)
 	return list, covered, err
+}
+
+func fullestFirst(a, b *volume) int {
+	return cmp.Or(cmp.Compare(max(b.Used, b.InodesUsed), max(a.Used, a.InodesUsed)), labels.Compare(a.labels, b.labels))
 }
 
 // selectVolumes returns the volumes of a request, without their growth.
@@ -129,17 +133,15 @@ func claimsOfPods(ctx context.Context, r *trend.Reader, q apiv1.TrendRequest, of
 // readVolumes returns the current values of a family's volumes.
 func readVolumes(ctx context.Context, r *trend.Reader, f *family, of model.Matchers) (all []*volume) {
 	of = slices.Concat(of, f.always)
-	capacities := r.Values(ctx, f.by("max", of.Selector(f.capacity)))
-	if len(capacities) == 0 {
-		return nil
+	texts := []string{
+		f.by("max", of.Selector(f.capacity)), f.by("min", of.Selector(f.available)),
+		f.by("max", of.Selector(f.inodes)), f.by("min", of.Selector(f.freeInodes)),
 	}
-	available := r.Values(ctx, f.by("min", of.Selector(f.available)))
-	inodes := r.Values(ctx, f.by("max", of.Selector(f.inodes)))
-	freeInodes := r.Values(ctx, f.by("min", of.Selector(f.freeInodes)))
-	var raw map[labels.Labels]float64
 	if f == claims { // A raw block volume has neither available nor used bytes.
-		raw = r.Values(ctx, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
+		texts = append(texts, f.by("max", of.Selector("kubelet_volume_stats_used_bytes"))+" == 0")
 	}
+	values := r.ValuesOfEach(ctx, texts...)
+	capacities, available, inodes, freeInodes, raw := values[0], values[1], values[2], values[3], values[4]
 	for l, capacity := range capacities {
 		free, known := available[l]
 		if _, unused := raw[l]; !known || capacity == 0 || unused && free == 0 {
@@ -159,27 +161,38 @@ func readVolumes(ctx context.Context, r *trend.Reader, f *family, of model.Match
 
 func usedShare(free, total float64) float64 { return max(0, 1-free/total) }
 
-// addGrowth sets the growth of those volumes that belong to a family.
-func addGrowth(ctx context.Context, r *trend.Reader, f *family, all []*volume) {
+// minPointsOnNode is the number of points that shows that a volume has been on one node all day. The oldest may have expired.
+const minPointsOnNode = growth.History/growth.Step - 2
+
+// addGrowth sets the growth of those volumes that belong to a family. If node is set, it reads only that node, and returns the
+// volumes that may have been on others instead.
+func addGrowth(ctx context.Context, r *trend.Reader, f *family, all []*volume, node string) (moved []*volume) {
 	all = slices.DeleteFunc(slices.Clone(all), func(v *volume) bool { return v.family != f })
 	if len(all) == 0 {
-		return
+		return nil
 	}
 	var owners, names []string
 	for _, v := range all {
 		owners, names = append(owners, v.labels.Get(f.owner)), append(names, v.Name)
 	}
 	of := f.always.With(model.AnyOf(f.owner, owners...), model.AnyOf(f.name, names...))
-	used := func(total, free string) map[labels.Labels][]growth.Point {
-		text := f.by("max", "max_over_time("+trend.OverStep(of, total)+")") + " - " + f.by("max", "max_over_time("+trend.OverStep(of, free)+")")
-		return r.Points(ctx, text, r.At.Add(-growth.History*time.Second))
+	if node != "" {
+		of = of.With(model.Equal(model.NodeLabel, node))
 	}
-	space, inodes := used(f.capacity, f.available), used(f.inodes, f.freeInodes)
+	used := func(total, free string) string {
+		return f.by("max", "max_over_time("+trend.OverStep(of, total)+")") + " - " + f.by("max", "max_over_time("+trend.OverStep(of, free)+")")
+	}
+	points := r.PointsOfEach(ctx, r.At.Add(-growth.History*time.Second), used(f.capacity, f.available), used(f.inodes, f.freeInodes))
+	space, inodes := points[0], points[1]
 	var everFree map[labels.Labels]float64
 	if slices.ContainsFunc(all, func(v *volume) bool { return v.InodesUsed == 1 }) {
 		everFree = r.Values(ctx, f.by("max", "max_over_time("+of.Selector(f.freeInodes)+"[1d])"))
 	}
 	for _, v := range all {
+		if node != "" && len(space[v.labels]) < minPointsOnNode {
+			moved = append(moved, v)
+			continue
+		}
 		v.Growth = growth.Find(space[v.labels], leastOfCapacity*float64(v.Capacity), float64(v.Capacity))
 		// Some file systems without a limit report their files as the total, and 0 as free.
 		if v.InodesUsed == 1 && everFree[v.labels] == 0 {
@@ -189,6 +202,7 @@ func addGrowth(ctx context.Context, r *trend.Reader, f *family, all []*volume) {
 			v.InodeGrowth = growth.Find(inodes[v.labels], leastOfCapacity*v.inodes, v.inodes)
 		}
 	}
+	return moved
 }
 
 // FullQuery returns a query for one series, which is 1 while a claim on a node lacks space or inodes, and else 0.

@@ -38,13 +38,17 @@ function usedShare(available, capacity, labels) {
   return `1 - ${of(available)} / ${of(capacity)}`;
 }
 
-/** @param {Volume[]} volumes */
-function queryOf(volumes) {
+/**
+ * @param {Volume[]} volumes
+ * @param {string} [node] restricts the claims to their time on that node
+ */
+function queryOf(volumes, node) {
   const claims = volumes.filter(({ namespace }) => namespace);
   const fileSystems = volumes.filter(({ namespace }) => !namespace);
   const ofClaims = usedShare('kubelet_volume_stats_available_bytes', 'kubelet_volume_stats_capacity_bytes', {
     namespace: claims.map(({ namespace = '' }) => namespace),
     persistentvolumeclaim: claims.map(({ name }) => name),
+    ...(node && { node: [node] }),
   });
   const ofFileSystems = usedShare('node_filesystem_avail_bytes', 'node_filesystem_size_bytes', {
     node: fileSystems.map(({ node = '' }) => node),
@@ -129,7 +133,7 @@ export class Volumes {
   async update(report, pods) {
     if (this.off || pods?.length === 0) return;
     if (this.pace.due) await this.load(report, pods);
-    if (this.volumes.length) await this.chart.update({ query: queryOf(this.volumes.slice(0, charted)) });
+    if (this.volumes.length) await this.chart.update({ query: queryOf(this.volumes.slice(0, charted), this.node) });
   }
 
   /**

@@ -53,7 +53,7 @@ func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Worklo
 	}
 	scraped := r.scrapesIn(ctx, namespace, w, p)
 	for _, c := range followed {
-		f := ownFeed(c, namespace)
+		f := r.ownFeed(c, namespace)
 		f.scrapes = scraped
 		if c.mayBeRelayed {
 			f.scope = f.scope.With(scraped.withoutRelayed()...)
@@ -118,7 +118,7 @@ func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.W
 	if r.err != nil {
 		return nil
 	}
-	ms := model.Matchers{requestMetrics(), model.Equal(model.NamespaceLabel, namespace), model.Matching(model.PodLabel, podPattern(w))}
+	ms := r.ownFeed(convention{}, namespace).selector(w, nil).With(requestMetrics())
 	names, lacks, err := r.Store.Metrics(ctx, ms, p)
 	r.err = err
 	all := slices.DeleteFunc(conventionsOf(names), func(c convention) bool { return c.isOutbound })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -20,8 +21,8 @@ type feed struct {
 	scope model.Matchers
 	// ownerLabel shows which workload a series describes.
 	ownerLabel string
-	// patterns matches the values of ownerLabel for each workload, and anyOwner for all of them. They are unset if the values
-	// are the names of pods.
+	// patterns matches the values of ownerLabel for each workload, unless the values are the names of pods. anyOwner
+	// matches them for all workloads, and may be empty for any.
 	patterns map[state.Owner]string
 	anyOwner string
 	// scrapes describes the targets, if the series are scraped from the workloads' own pods.
@@ -34,8 +35,9 @@ type feed struct {
 }
 
 // ownFeed returns the feed that the pods of a namespace serve themselves.
-func ownFeed(c convention, namespace string) feed {
-	return feed{convention: c, namespace: namespace, scope: model.Matchers{model.Equal(model.NamespaceLabel, namespace)}, ownerLabel: model.PodLabel}
+func (r *reader) ownFeed(c convention, namespace string) feed {
+	scope := model.Matchers{model.Equal(model.NamespaceLabel, namespace)}
+	return feed{convention: c, namespace: namespace, scope: scope, ownerLabel: model.PodLabel, anyOwner: r.anyPod}
 }
 
 func ownerOf(w *apiv1.Workload) state.Owner {
@@ -70,10 +72,10 @@ func (f feed) scrapeLabels() []string {
 // not describe the workload.
 func (f feed) ownerPattern(w *apiv1.Workload) string {
 	switch {
+	case w == nil:
+		return cmp.Or(f.anyOwner, ".+")
 	case f.namesPods():
 		return podPattern(w)
-	case w == nil:
-		return f.anyOwner
 	}
 	return f.patterns[ownerOf(w)]
 }
@@ -120,6 +122,19 @@ func podPattern(w *apiv1.Workload) string {
 		return name + "-" + randomPattern
 	}
 	return name + "-([0-9]+|(" + hashPattern + "-)?" + randomPattern + ")"
+}
+
+// patternOfAll returns a pattern for the start of the names of some workloads' pods. A query may have only few character classes.
+func patternOfAll(all []*apiv1.Workload) string {
+	var patterns []string
+	for _, w := range all {
+		if w.Kind == string(state.KindPod) {
+			patterns = append(patterns, literal(w.Name))
+		} else {
+			patterns = append(patterns, literal(workload.Stem(w.Name))+".+")
+		}
+	}
+	return strings.Join(patterns, "|")
 }
 
 // podsOf returns the matchers for the series of a workload's pods.

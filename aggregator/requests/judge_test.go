@@ -72,7 +72,7 @@ func verdicts(t *testing.T, c climate, dice *rand.Rand, ages []int64, check func
 			{Name: "cccccccc", First: epoch + rolloutAt, Last: epoch + rolloutEnd + 60*age, Current: true, Previous: "bbbbbbbb"},
 		}
 		r := &reader{Inputs: m.inputs()}
-		f := ownFeed(conventionsOf([]string{"http_requests_total"})[0], "shop")
+		f := new(reader).ownFeed(conventionsOf([]string{"http_requests_total"})[0], "shop")
 		f.endpoints = nil // Their patterns would take most of the time.
 		cohorts := r.readRevisions(t.Context(), f, &w, 2)
 		check(age, r.compare(t.Context(), cohorts[1], cohorts[0]).verdict(w.Revisions[0].Traffic, w.Revisions[1].Traffic))

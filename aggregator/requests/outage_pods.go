@@ -74,7 +74,7 @@ func byPort(all []coverage.Target) map[scrapedPort][]coverage.Target {
 
 // silentPorts returns the silent targets of a workload's pods, or of the namespace if w is nil.
 func (r *reader) silentPorts(ctx context.Context, namespace string, w *apiv1.Workload, p Span) targetStates {
-	return r.silentTargets(ctx, ownFeed(convention{}, namespace).selector(w, nil), p)
+	return r.silentTargets(ctx, r.ownFeed(convention{}, namespace).selector(w, nil), p)
 }
 
 // of returns the targets of one workload.

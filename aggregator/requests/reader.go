@@ -21,6 +21,8 @@ type reader struct {
 	err   error
 	// holdsFailure is set if a workload has a failure whose outcome has been unknown.
 	holdsFailure bool
+	// anyPod, if not empty, matches the pods of all workloads that a request for several reads. Their queries go only to their nodes.
+	anyPod string
 	// described caches the objects of each workload.
 	described map[*apiv1.Workload]serving.Workload
 	// These are set only in a request for one workload. mixedPath is a path that serves both clients and many probes.

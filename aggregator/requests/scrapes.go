@@ -28,7 +28,7 @@ type scrapes struct {
 // scrapesIn describes the targets of a workload, or of the namespace if w is nil. One query serves all feeds.
 func (r *reader) scrapesIn(ctx context.Context, namespace string, w *apiv1.Workload, p Span) scrapes {
 	const lastingSuffix = "lasting"
-	s := ownFeed(convention{}, namespace).selector(w, nil)
+	s := r.ownFeed(convention{}, namespace).selector(w, nil)
 	by := []string{model.PodLabel, targets.JobLabel}
 	counted := aggregation("max", append(by, serviceLabel), over("count_over_time", s, targets.Up, p.seconds()))
 	atEnd := aggregation("group", by, s.Selector(targets.Up))

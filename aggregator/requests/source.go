@@ -61,11 +61,17 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	return result, nil
 }
 
+// maxNamedWorkloads limits the workloads that a query names. For more, it reads their whole namespace.
+const maxNamedWorkloads = 100
+
 // summarize sets the traffic of each workload, and returns their outages in the same order.
 func (r *reader) summarize(ctx context.Context, workloads []apiv1.Workload, p Span) []outage {
 	var all []*apiv1.Workload
 	for i := range workloads {
 		all = append(all, &workloads[i])
+	}
+	if len(all) <= maxNamedWorkloads {
+		r.anyPod = patternOfAll(all)
 	}
 	current := r.detectCurrent(ctx, all, p)
 	ordered := make([]outage, len(all))

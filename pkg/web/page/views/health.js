@@ -1,7 +1,7 @@
 // @ts-check
 // The current state of all workloads, or of those of a namespace, worst first.
 import { now } from '../api.js';
-import { fileName } from '../csv.js';
+import { fileName, saveCSV } from '../csv.js';
 import { h, replace } from '../dom.js';
 import { hasFailed, notChecked } from '../problems.js';
 import { Table } from '../table.js';
@@ -12,8 +12,8 @@ import { workloadTabs } from './workloadtabs.js';
 
 /** @typedef {Schemas['Healths']} Response */
 
-/** The workloads of one response. The requests of each may take a query. */
-const limit = 300;
+/** The most workloads of a response. The requests of each may take a query, so the table loads only those that it shows. */
+const maxRows = 300;
 
 /** Paces the refreshes of a large cluster. */
 const nodesPerSecond = 100;
@@ -39,7 +39,9 @@ export class HealthView {
     title: 'Workloads',
     some: 50,
     text: ({ namespace, name }) => `${namespace}/${name}`,
-    filtered: () => this.refilter(),
+    filtered: () => this.reload(typingPause),
+    ordered: () => this.reload(0),
+    extended: () => this.reload(0),
   });
 
   /**
@@ -71,19 +73,28 @@ export class HealthView {
     await this.load({ timeout: '20s' });
   }
 
-  /** Queries the workloads that match the filter, unless the table has all workloads. */
-  refilter() {
+  /** @returns {number} the rows that the table needs. The server has only its own order, so another needs all. */
+  get limit() {
+    return this.table.sort ? maxRows : Math.min(this.table.some, maxRows);
+  }
+
+  /**
+   * Queries the workloads that the table should show, unless it has all workloads.
+   * @param {number} delay in milliseconds
+   */
+  reload(delay) {
     clearTimeout(this.timer);
     if (!this.all || this.all.total === this.all.health.length) return;
     const load = () =>
       this.load({ timeout: '20s' }).catch(() => {
         this.due = 0; // The next refresh shows the failure.
       });
-    this.timer = setTimeout(load, typingPause);
+    this.timer = setTimeout(load, delay);
   }
 
   /** @param {{cached?: boolean, timeout?: string}} parameters */
   async load(parameters) {
+    const { limit } = this;
     const { filter } = this.table;
     const isCut = Boolean(this.all && this.all.total > this.all.health.length);
     // Beside a filter, the unfiltered response supplies only the counts.
@@ -93,11 +104,22 @@ export class HealthView {
     const needsSearch = filter && all.total > all.health.length;
     /** @type {Response} */
     const found = needsSearch ? await this.page.get(this.path, { limit, q: filter, ...parameters }) : all;
-    if (isCut && filter !== this.table.filter) return; // A later call has the new filter.
+    if (isCut && (filter !== this.table.filter || limit !== this.limit)) return; // A later call has the new rows.
     this.all = all;
     this.due = now() + all.coverage.expected / nodesPerSecond;
     this.report('workloads', found.coverage);
     this.draw(all, found, Boolean(parameters.cached));
+  }
+
+  /** @param {Response} shown The response in the table. The file has the further rows too. */
+  async save(shown) {
+    const { table } = this;
+    const hasAll = shown.health.length >= Math.min(shown.total, maxRows);
+    const parameters = { limit: maxRows, timeout: '20s', ...(table.filter && { q: table.filter }) };
+    /** @type {Response} */
+    const { health, total, coverage } = hasAll ? shown : await this.page.get(this.path, parameters);
+    const name = fileName(healthCSV.name, { listed: health.length, total, complete: coverage.complete });
+    saveCSV({ ...healthCSV, name }, table.sorted(table.matching(health)));
   }
 
   /**
@@ -114,9 +136,10 @@ export class HealthView {
       'Requests, errors and latency cover the last 5 minutes. Restarts are those of the current pods.',
       rolloutsSince ? `Rollouts are known since ${moment(rolloutsSince)}.` : 'Rollouts are unknown.',
     ];
-    const name = fileName(healthCSV.name, { listed: health.length, total, complete: found.coverage.complete });
     this.table.show(health, {
-      csv: { ...healthCSV, name },
+      csv: () => this.save(found),
+      unloaded: total - health.length,
+      maxRows,
       title: `${count(all.total, 'workload')}, worst first`,
       columns: healthColumns(this.page, health, { isOfNamespace: Boolean(this.namespace), isReading: isFirst }),
       note: health.length > 0 && note.filter(Boolean).join(' '),

@@ -91,7 +91,8 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 	a.fleet.Targets = h
 	a.fleet.Jobs = sender.Jobs()
 	a.fleet.Router = routing.New(routing.Config{
-		Groups: h.Groups(), Jobs: sender.Jobs(), Uncataloged: sender.Uncataloged, Retention: a.fleet.Retention, FewNodes: a.fleet.Fanout.FewNodes(),
+		Groups: h.Groups(), Past: h.Groups().Past(), Jobs: sender.Jobs(), Uncataloged: sender.Uncataloged,
+		Retention: a.fleet.Retention, FewNodes: a.fleet.Fanout.FewNodes(),
 	})
 	return h
 }

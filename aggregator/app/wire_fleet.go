@@ -164,6 +164,7 @@ func (w *wiring) wireCopies(context.Context) error {
 	if w.scraping != nil {
 		w.run(w.targets.Run)
 	}
+	w.run(w.fleet.RunSurveys)
 	w.forecast = forecast.New(forecast.Config{
 		Inventory: w.inventory, Copies: w.cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: w.changes.archive.FileBytes, Memory: w.recorder.Fill,
 	})

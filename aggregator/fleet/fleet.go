@@ -118,7 +118,7 @@ type Fleet struct {
 	// Log receives the panics of rounds. It may be nil.
 	Log *slog.Logger
 
-	lastPodSurvey  atomic.Pointer[podSurvey]
+	podSurvey      atomic.Pointer[podSurvey]
 	lastIndexGaps  atomic.Pointer[indexGapCache]
 	revision       revision
 	batchShares    batchShares

@@ -57,6 +57,8 @@ type selection struct {
 	from, to       int64           // Unix seconds
 	until          int64           // see [query.Request.Until]
 	anyDelay       bool            // see [query.Request.AnyDelay]
+	// pods, if not nil, excludes the nodes that have no samples of them.
+	pods *podList
 	// older includes nodes whose samples of the pods all precede from. Their responses
 	// distinguish a pod that has ended from an unknown one.
 	older bool
@@ -72,6 +74,9 @@ type selection struct {
 	page      *query.Page
 	listsPods bool
 }
+
+// A podList stands for the pods with any of some names in any of some namespaces.
+type podList struct{ namespaces, names []string }
 
 func (s *selection) period() period.Period { return periodOf(s.from, s.to) }
 
@@ -143,6 +148,10 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	if mayPlace && s.byNamespace() {
 		candidates := len(nodes)
 		nodes = f.ruleOut(nodes, p.view, s)
+		if s.pods != nil {
+			without := p.view.WithoutPods(s.pods.namespaces, s.pods.names, s.from)
+			nodes = slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return without[node] })
+		}
 		p.ruledOut = candidates - len(nodes)
 	}
 	if s.node == "" || !known.expects(s.node) {

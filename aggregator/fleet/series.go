@@ -60,6 +60,9 @@ func (f *Fleet) runOperations(ctx context.Context, operations []*seriesOperation
 	run := seriesRun{fleet: f, operations: operations, checker: f.newChecker(ctx, operations)}
 	var whole eval.Request
 	for _, o := range operations {
+		if o.route.Surveyed {
+			o.route.Add(run.checker.Concerned(&o.whole))
+		}
 		whole.Operations = append(whole.Operations, o.sent)
 	}
 	if err := cmp.Or(whole.Validate(), run.encode()); err != nil {

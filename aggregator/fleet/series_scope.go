@@ -50,6 +50,7 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 			// Every node has series without a namespace, so the pod index rules out none.
 			op.grant = nodes
 			op.namespace, op.pod, op.where = "", "", op.where.Without(model.NamespaceLabel)
+			op.pods = nil
 			o.Scope.Nodes = !nodes.Empty()
 		}
 	}
@@ -65,7 +66,7 @@ func (f *Fleet) prepareSeries(ctx context.Context, op *seriesOperation, o eval.O
 	}
 	if f.Router != nil && o.Checked && !op.grant.Empty() {
 		var err error
-		op.route, err = f.route(ctx, &o)
+		op.route, err = f.Router.Route(ctx, &o, len(f.Expected.Nodes()))
 		if err != nil {
 			return err
 		}
@@ -99,6 +100,9 @@ func seriesSelection(o *eval.Operation, subjects eval.Subjects, resolution time.
 	if s.namespace != "" {
 		s.pod = o.Matchers.Required(model.PodLabel)
 	}
+	if o.Summary && s.pod == "" {
+		s.pods = podListOf(o.Matchers)
+	}
 	where := slices.DeleteFunc(o.Matchers.Only(model.NamespaceLabel), func(m *labels.Matcher) bool {
 		return s.namespace != "" && m.Matches(s.namespace)
 	})
@@ -107,4 +111,17 @@ func seriesSelection(o *eval.Operation, subjects eval.Subjects, resolution time.
 	}
 	s.where = model.Select(where.With(o.NodeMatchers(subjects.OfKubelet)...)...)
 	return s
+}
+
+// maxListedPods limits the combinations of a [podList].
+const maxListedPods = 10_000
+
+// podListOf returns the pods that some matchers list, or nil.
+func podListOf(ms model.Matchers) *podList {
+	list := podList{namespaces: ms.Listed(model.NamespaceLabel), names: ms.Listed(model.PodLabel)}
+	combinations := len(list.namespaces) * len(list.names)
+	if combinations == 0 || combinations > maxListedPods {
+		return nil
+	}
+	return &list
 }

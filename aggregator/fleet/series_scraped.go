@@ -40,7 +40,11 @@ func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverag
 		hideTargets(c)
 	}
 	reply := from.delivered()
-	mayHaveSeries := reply == nil || (o.survey == nil && !reply.isUnmatched(operation))
+	if o.survey != nil {
+		o.survey.AddCoverage(from.node, c, reply != nil)
+		return nil
+	}
+	mayHaveSeries := reply == nil || !reply.isUnmatched(operation)
 	mayLackSeries := lacksData || len(c.Uncollected) > 0
 	if mayHaveSeries || mayLackSeries || r.checker.Concerns(&o.whole, from.node) {
 		o.concerned = append(o.concerned, from.node)
@@ -64,7 +68,7 @@ func (r *seriesReply) isUnmatched(operation int) bool {
 
 // addZeros runs an operation on a node without any series, for the zeros of its outage.
 func (r *seriesRun) addZeros(ctx context.Context, o *seriesOperation, outage eval.Outage) error {
-	if len(outage.Targets) == 0 || o.survey != nil {
+	if len(outage.Targets) == 0 {
 		return nil
 	}
 	var records [][]byte

@@ -56,7 +56,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 			r.count(node)
 		}
 	}
-	ruledOut := r.ruleOut(ctx, candidates)
+	ruledOut := r.ruleOut(candidates)
 	remote = slices.DeleteFunc(remote, func(t statesPeriod) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
 }

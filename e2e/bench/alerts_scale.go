@@ -37,7 +37,7 @@ func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
 	})
 }
 
-// awaitSteadyRules waits until two evaluations in a row are complete. The next one then has no surveys.
+// awaitSteadyRules waits until two evaluations in a row are complete. The router then knows the nodes of their selectors.
 func (k checker) awaitSteadyRules(ctx context.Context) (err error) {
 	after := k.settled
 	wasComplete := false

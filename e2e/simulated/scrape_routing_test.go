@@ -1,13 +1,14 @@
 package simulated
 
 import (
+	"fmt"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
 // wantRouted checks the complete result of a query, and the agents that receive it.
@@ -52,41 +53,100 @@ func TestQueryGoesOnlyToTheNodesOfItsTargets(t *testing.T) {
 
 		c.wait(18 * time.Minute)
 		c.wantRouted(current, 1, "node-2")
-		c.wantRouted(past, 2, "node-1 node-2 node-3")
 		c.wantRouted(past, 2, "node-1 node-2")
 		c.deploy("node-3", "shop", "web-2")
 		c.wait(40 * time.Second)
 		c.wantRouted(past, 3, "node-1 node-2 node-3")
 		c.wait(10 * time.Minute)
 		c.wantRouted(past, 2, "node-2 node-3")
+	})
+}
 
-		c.log("a survey finds the nodes of rules", "")
-		var rules []promql.Query
-		for _, namespace := range []string{"", "shop", "idle"} {
-			rules = append(rules, promql.Query{Text: "count(http_request_duration_seconds_count offset 35m)", Time: time.Now(), Namespace: namespace})
-		}
-		results, _ := c.wantBatch(rules)
-		if got := describeResult(results[1].Result, results[1].Err); !strings.Contains(got, "=> 1 @") {
-			c.t.Errorf("got %s, want the first pod", got)
-		}
-		rules[2].Time = time.Now().Add(5 * time.Minute)
-		if _, requests := c.wantBatch(rules[2:]); len(requests) > 0 {
-			c.t.Errorf("the rule of a namespace without targets has sent %q", requests)
-		}
+// viewRequests has the requests of the page's views of a workload, a pod and a node, in each of their forms.
+func (c *churn) viewRequests(window int64) map[string][]string {
+	const web, pod = "workload=Deployment/web", "web-cccccccc-xxx20"
+	const ofPods = `{namespace="shop", pod=~"web-bbbbbbbb-xxx10|` + pod + `"}`
+	in := fmt.Sprint("window=", window)
+	chart := func(text string) string {
+		now := time.Now().Unix()
+		return fmt.Sprintf("query_range?query=%s&start=%d&end=%d&step=%d", url.QueryEscape(text), now-window, now, window/120)
+	}
+	return map[string][]string{
+		"workload": {
+			"workload/shop/Deployment/web?" + in, "problem/shop?" + web, "health/shop?cached=true&" + web, "event/shop?" + web + "&" + in,
+			"top/pods?namespace=shop&step=600&sort=memory&by=peak&limit=100&" + web + "&" + in,
+			"growth?pods=shop/" + pod, "volume/shop?pods=shop/" + pod,
+			chart(`max(kube_deployment_spec_replicas{namespace="shop", deployment="web"})`),
+			chart("sum(rate(container_cpu_usage_seconds_total" + ofPods + "[5m]))"),
+			chart("max by (job) (max_over_time(up" + ofPods + "[5m]))"),
+			chart(`sum(rate(http_requests_total{namespace="shop", pod=~"web-[^aeiou-]{5,10}-[^aeiou-]{5}"}[5m]))`),
+			"label/__name__/values?match[]=" + url.QueryEscape(ofPods) + fmt.Sprint("&start=", time.Now().Unix()-window),
+		},
+		"pod": {
+			"pod/shop/" + pod + "?unsampled=true&" + in, "event/shop?pod=" + pod + "&" + in, "problem/shop?pod=" + pod,
+			"growth?pods=shop/" + pod, "volume/shop?pods=shop/" + pod,
+		},
+		"node": {
+			"node/node-2?" + in, "top/pods?node=node-2&step=600&limit=100&" + in, "event?node=node-2&" + in, "capacity?node=node-2&" + in,
+			"volume?node=node-2", "growth?pods=shop/" + pod + ",system/daemon-node-2",
+		},
+	}
+}
 
-		c.log("a new aggregator surveys the pods before its start", "")
-		brief := c.deploy("node-2", "brief", "job")
-		c.wait(time.Minute)
-		c.undeploy(brief)
-		c.wait(5 * time.Minute)
+func TestViewsGoOnlyToTheirNodes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		for name := range c.nodes {
+			c.deploy(name, "system", "daemon-"+name)
+		}
+		c.deploy("node-3", "shop", "cart-0")
+		old := c.release(1, "bbbbbbbb", requests, nil, "node-1")
+		c.wait(10 * time.Minute)
+		c.release(2, "cccccccc", requests, old, "node-2")
+		check := func() {
+			t.Helper()
+			for _, window := range []int64{3600, 24 * 3600} {
+				for view, paths := range c.viewRequests(window) {
+					c.wantOnlyEventsFrom(view, paths, "node-4", "node-5", "node-6")
+				}
+			}
+			c.wantRouted(`count(last_over_time(http_requests_total{namespace="shop", pod=~"web-.+"}[1d]))`, 2, "node-1 node-2")
+			c.wantRouted(`count(last_over_time(kube_pod_info{namespace="shop"}[1d]))`, 3, "node-1 node-2 node-3")
+			workloads := c.requestsDuring(func() { c.wantResponse(http.StatusOK, `"perSecond"`, "/api/v1/health", "q", "web") })
+			if got := slices.Sorted(maps.Keys(workloads)); !slices.Equal(got, []string{"node-2"}) {
+				t.Errorf("at %d s, the table of workloads has queried %q", c.second(), got)
+			}
+		}
+		c.wait(20 * time.Minute)
+		check()
 		c.restartAggregators()
-		c.wait(time.Minute)
-		ofPods := []promql.Query{{Text: "count(last_over_time(kube_pod_info[15m]))", Time: time.Now(), Namespace: "brief"}}
-		evaluate := func() { results = c.all[0].app.Evaluator().Batch(c.t.Context(), ofPods) }
-		evaluate()
-		requests := c.requestsDuring(evaluate)
-		if got := describeResult(results[0].Result, results[0].Err); !strings.Contains(got, "=> 1 @") || len(requests) != 1 {
-			c.t.Errorf("got %s from %q, want one pod from node-2", got, requests)
+		c.wait(45 * time.Second)
+		check()
+	}, func(c *churn) {
+		c.large = new(largeness)
+		c.flags = append(c.flags, "--alerts") // Otherwise a request runs the searches for problems.
+		c.monitor("system", "all", `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		for _, name := range []string{"node-4", "node-5", "node-6"} {
+			c.joinListed(name).start()
 		}
 	})
+}
+
+// wantOnlyEventsFrom checks that a view sends some nodes at most its query for events.
+func (c *churn) wantOnlyEventsFrom(view string, paths []string, nodes ...string) {
+	c.t.Helper()
+	for _, path := range paths {
+		requests := c.requestsDuring(func() {
+			if w := c.all[0].respond("/api/v1/" + path); w.Code != http.StatusOK {
+				c.t.Errorf("%s: %d %.300s", path, w.Code, w.Body)
+			}
+		})
+		allowed := 0
+		if strings.HasPrefix(path, "event/") {
+			allowed = 1
+		}
+		if slices.ContainsFunc(nodes, func(node string) bool { return len(requests[node]) > allowed }) {
+			c.t.Errorf("at %d s, the view of a %s requests %s, which sends %q", c.second(), view, path, requests)
+		}
+	}
 }

@@ -159,6 +159,16 @@ func (all Matchers) Required(label string) string {
 	return ""
 }
 
+// Listed returns the values of the first matcher that lists the values of a label, none of which is empty. Otherwise it returns nil.
+func (all Matchers) Listed(label string) []string {
+	for _, m := range all.Only(label) {
+		if values, ok := valuesOf(m); ok && !slices.Contains(values, "") {
+			return values
+		}
+	}
+	return nil
+}
+
 // Only returns a copy with the matchers of some labels.
 func (all Matchers) Only(names ...string) Matchers {
 	return slices.DeleteFunc(slices.Clone(all), func(m *labels.Matcher) bool { return !slices.Contains(names, m.Name) })

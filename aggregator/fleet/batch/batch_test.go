@@ -95,9 +95,6 @@ func TestContextOfQuery(t *testing.T) {
 			if !Contains(ctx) || Timeout(ctx) != time.Minute || Tenant(ctx) != "shop" {
 				t.Errorf("got the timeout %v and the tenant %q", Timeout(ctx), Tenant(ctx))
 			}
-			if err := Unconfined(ctx).Err(); err != nil {
-				t.Errorf("work for the whole batch has ended with its query: %v", err)
-			}
 		}}})
 	})
 }

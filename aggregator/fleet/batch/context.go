@@ -44,16 +44,6 @@ func Tenant(ctx context.Context) string {
 	return ""
 }
 
-// Unconfined returns a context in which the query of ctx works for the whole batch. It has the values and the deadline
-// that [Run] has received, instead of the query's scope and limits. Outside a batch, it returns ctx.
-func Unconfined(ctx context.Context) context.Context {
-	q := queryOf(ctx)
-	if q == nil {
-		return ctx
-	}
-	return context.WithValue(q.batch.ctx, queryKey{}, q)
-}
-
 // A valueKey identifies a [Value] by its key and its type.
 type valueKey[T any, K comparable] struct{ key K }
 

@@ -181,6 +181,26 @@ func (x *Index) Complete(from int64) map[string]bool {
 	return nodes
 }
 
+// WithoutPods returns the nodes that certainly have no samples, at or after from, of a pod with any of some names in any
+// of some namespaces.
+func (x *Index) WithoutPods(namespaces, names []string, from int64) map[string]bool {
+	found := make([]bool, len(x.nodes))
+	for _, namespace := range namespaces {
+		for _, name := range names {
+			for _, ns := range x.pods.Find(namespace, name) {
+				ns.mark(found, from)
+			}
+		}
+	}
+	nodes := x.Complete(from)
+	for number, n := range x.nodes {
+		if found[number] {
+			delete(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
 // mark sets found for the number of each node that has samples at or after from.
 func (ns *Namespace) mark(found []bool, from int64) {
 	for _, l := range ns.Locations {

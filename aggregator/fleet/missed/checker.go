@@ -119,6 +119,16 @@ func (c *Checker) Concerns(o *eval.Operation, node string) bool {
 	})
 }
 
+// Concerned returns the nodes for which [Checker.Concerns] is true.
+func (c *Checker) Concerned(o *eval.Operation) (nodes []string) {
+	for node := range c.records.Targets {
+		if c.Concerns(o, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 // Outage returns what the request to a node must carry about it. omitted has the selected targets for which there is
 // no room, which are the targets with the longest labels.
 func (c *Checker) Outage(of *replicas.Node) (o eval.Outage, omitted []history.Target) {

@@ -4,7 +4,7 @@
 // agent was down, that is on a node without an agent, or that Rollcall has refused. A [History] keeps two records:
 //
 //   - All targets of the last 15 minutes, in memory. They decide whether a query needs a node that does not respond.
-//     Their [Groups] show which nodes it needs at all.
+//     Their [Groups] show which nodes it needs at all, and are kept for a day.
 //   - The targets that were not scraped, and the nodes that were down, for the whole retention. These are objects
 //     of the kind [state.KindUnscraped], which aggregators hand over and store with the cluster log. So are the
 //     additions and removals of targets near a pause of their agent.

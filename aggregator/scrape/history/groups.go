@@ -61,6 +61,8 @@ type Groups struct {
 	known period.Period
 	// listed caches the result of All. It is nil after a change.
 	listed []Group
+	// past receives the targets that are no longer recent. It is nil in that record itself.
+	past *Groups
 }
 
 type placedGroup struct {
@@ -114,7 +116,7 @@ func (g *Groups) addEnd(node string, t Target, now int64) {
 		placed.ends = map[string]period.Period{}
 	}
 	from := cmp.Or(placed.ends[node].From, now-2*seconds(targets.ConfirmEvery))
-	placed.ends[node] = period.Period{From: max(from, now-recentFor), To: now}
+	placed.ends[node] = period.Period{From: from, To: now}
 }
 
 // replace records a change of a node's targets.
@@ -165,17 +167,48 @@ func (g *Groups) commit(now int64, current bool) {
 	} else {
 		g.known = period.Period{}
 	}
-	if now%expireEvery != 0 {
-		return
+	if now%expireEvery == 0 {
+		g.past.keep(g.removeBefore(now - recentFor - targets.RemovedWithinSeconds))
 	}
+	g.past.commitPast(now, current)
+}
+
+// removeBefore removes and returns the parts of the groups that have ended before some time. The caller holds g.mu.
+func (g *Groups) removeBefore(oldest int64) (removed []placedGroup) {
 	g.listed = nil
-	isOld := func(_ string, p period.Period) bool { return p.To+targets.RemovedWithinSeconds < now-recentFor }
-	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
-		maps.DeleteFunc(placed.nodes, isOld)
-		maps.DeleteFunc(placed.ends, isOld)
+	for key, placed := range g.groups {
+		old := placedGroup{Group: placed.Group, nodes: takeBefore(placed.nodes, oldest), ends: takeBefore(placed.ends, oldest)}
+		if len(old.nodes)+len(old.ends) > 0 {
+			removed = append(removed, old)
+		}
 		placed.Nodes = len(placed.nodes)
-		return placed.Nodes == 0
-	})
+		if placed.Nodes+len(placed.ends) == 0 {
+			delete(g.groups, key)
+		}
+	}
+	return removed
+}
+
+func takeBefore(nodes map[string]period.Period, oldest int64) (taken map[string]period.Period) {
+	for node, p := range nodes {
+		if p.To < oldest {
+			taken = withPeriod(taken, node, p)
+			delete(nodes, node)
+		}
+	}
+	return taken
+}
+
+// withPeriod extends the time of a node. nodes may be nil.
+func withPeriod(nodes map[string]period.Period, node string, p period.Period) map[string]period.Period {
+	if nodes == nil {
+		nodes = map[string]period.Period{}
+	}
+	if earlier, ok := nodes[node]; ok {
+		p = period.Period{From: min(p.From, earlier.From), To: max(p.To, earlier.To)}
+	}
+	nodes[node] = p
+	return nodes
 }
 
 // expireEvery is how often old groups are dropped, in seconds.

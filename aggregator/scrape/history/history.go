@@ -124,7 +124,7 @@ type node struct {
 func New(cfg Config) *History {
 	return &History{
 		cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{}, created: time.Now().Unix(),
-		groups: Groups{groups: map[groupKey]*placedGroup{}},
+		groups: Groups{groups: map[groupKey]*placedGroup{}, past: &Groups{groups: map[groupKey]*placedGroup{}}},
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -20,8 +18,7 @@ type match struct {
 }
 
 // match compares an operation with each group.
-func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.Group) (m match, _ error) {
-	s := r.newSelector(o)
+func (r *Router) match(ctx context.Context, s *selector, groups []history.Group) (m match, _ error) {
 	for i := range groups {
 		if err := ctx.Err(); err != nil { // A long regular expression is slow to match.
 			return m, err
@@ -75,8 +72,7 @@ type selector struct {
 	withoutName model.Matchers
 	// selectsReport is set if the name matches one of [targets.ScrapeMetrics].
 	selectsReport bool
-	// workloads has those of the selected pods. It is nil unless a matcher lists them.
-	workloads map[string]bool
+	pods          *podFilter
 }
 
 func (r *Router) newSelector(o *eval.Operation) *selector {
@@ -84,35 +80,13 @@ func (r *Router) newSelector(o *eval.Operation) *selector {
 	s.selectsReport = slices.ContainsFunc(targets.ScrapeMetrics(), func(report targets.Metric) bool {
 		return o.Matchers.Match(model.NameLabel, report.Name)
 	})
-	if pods := listedPods(o.Matchers); len(pods) > 0 {
-		s.workloads = map[string]bool{}
-		for _, pod := range pods {
-			s.workloads[targets.WorkloadOf(pod)] = true
-		}
-	}
+	s.pods = newPodFilter(o.Matchers)
 	return s
-}
-
-// listedPods returns the pods of the first matcher that has a list of them, or nil.
-func listedPods(ms model.Matchers) []string {
-	for _, m := range ms.Only(model.PodLabel) {
-		if m.Type == labels.MatchEqual {
-			return []string{m.Value}
-		}
-		if pods := m.SetMatches(); m.Type == labels.MatchRegexp && len(pods) > 0 {
-			return pods
-		}
-	}
-	return nil
 }
 
 // excludesPods reports whether all series of a group have pods that are not selected.
 func (s *selector) excludesPods(g *history.Group) bool {
-	if s.workloads == nil || g.Fixed != targets.FixedAll {
-		return false
-	}
-	workload := targets.WorkloadOf(g.Pod)
-	return workload != "" && !s.workloads[workload]
+	return g.Fixed == targets.FixedAll && s.pods.excludes(targets.WorkloadOf(g.Pod))
 }
 
 // A chance is that of a group to have selected series; see [match].

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
@@ -39,8 +40,9 @@ type Jobs interface {
 
 // A Config holds the collaborators and the threshold of a [Router]. All fields are required.
 type Config struct {
-	Groups Groups
-	Jobs   Jobs
+	// Past is [history.Groups.Past].
+	Groups, Past Groups
+	Jobs         Jobs
 	// Uncataloged returns the nodes that may have scraped a metric before some time that Jobs lacks.
 	Uncataloged func(time.Time) []string
 	// FewNodes is the number of nodes that are queried rather than ruled out by the metrics of their jobs.
@@ -51,18 +53,18 @@ type Config struct {
 
 // A Router chooses the nodes for operations on scraped series. It is safe for concurrent use.
 type Router struct {
-	cfg Config
+	cfg    Config
+	survey atomic.Pointer[Survey]
 
 	mu      sync.Mutex
 	indexes map[eval.Selection]*selectorIndex
-	surveys map[Subject]*Survey
 	weight  int   // of all indexes
 	expired int64 // when unused indexes were last dropped
 }
 
 // New returns a router that knows only the recent targets.
 func New(cfg Config) *Router {
-	return &Router{cfg: cfg, indexes: map[eval.Selection]*selectorIndex{}, surveys: map[Subject]*Survey{}}
+	return &Router{cfg: cfg, indexes: map[eval.Selection]*selectorIndex{}}
 }
 
 // A Route has the nodes of one operation. The zero Route has all nodes.
@@ -70,6 +72,9 @@ type Route struct {
 	// Limited is set if only Nodes, which is sorted, may have selected series or lack any.
 	Limited bool
 	Nodes   []string
+	// Surveyed is set if Nodes comes from a [Survey]. That lacks the nodes which only the records of unscraped targets concern,
+	// because these may be restored later.
+	Surveyed bool
 
 	// router is nil if the responses would add nothing to the index of key. They describe the period read.
 	router *Router
@@ -87,7 +92,8 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 		return Route{}, nil
 	}
 	recent.To = now + 1
-	m, err := r.match(ctx, o, groups)
+	s := r.newSelector(o)
+	m, err := r.match(ctx, s, groups)
 	most := max(r.cfg.FewNodes, size/2)
 	isOnMost := func(g *history.Group) bool { return g.Nodes > most && !g.Labels.IsEmpty() }
 	if err != nil || slices.ContainsFunc(m.likely, isOnMost) {
@@ -97,13 +103,7 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	route.read.To = min(route.read.To, recent.To)
 	route.read.From = min(route.read.From, route.read.To-1)
 	find := func(x *selectorIndex) {
-		for _, g := range m.likely {
-			x.addTargets(r.cfg.Groups.NodesOf(g), now)
-		}
-		for _, g := range m.unlikely {
-			x.addTargets(r.cfg.Groups.EndsOf(g), now)
-		}
-		x.known = x.known.Union(period.Set{recent})
+		x.addGroups(r.cfg.Groups, m, recent)
 		route.Nodes, route.Limited = x.nodesIn(route.read)
 	}
 	if route.read.From >= recent.From {
@@ -114,12 +114,51 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 			route.router = r
 		}
 	}
+	if !route.Limited {
+		if err := r.routeByPast(ctx, &route, s, m); err != nil {
+			return Route{}, err
+		}
+	}
 	if route.Limited {
-		route.Nodes = append(route.Nodes, r.doubtful(o, m.unlikely)...)
-		slices.Sort(route.Nodes)
-		route.Nodes = slices.Compact(route.Nodes)
+		route.Add(r.doubtful(o, m.unlikely))
 	}
 	return route, nil
+}
+
+// Add adds some nodes to a limited route.
+func (r *Route) Add(nodes []string) {
+	r.Nodes = slices.Concat(r.Nodes, nodes)
+	slices.Sort(r.Nodes)
+	r.Nodes = slices.Compact(r.Nodes)
+}
+
+// routeByPast limits a route that no index has, if the targets of the last day and the survey cover its time. recent is the
+// selector's match of the recent targets.
+//
+// A job's metrics are forgotten a day after it has last served them. Only a longer retention has such series in the two hours before.
+func (r *Router) routeByPast(ctx context.Context, route *Route, s *selector, recent match) error {
+	if route.read.From < time.Now().Unix()-history.PastFor {
+		return nil
+	}
+	x := newSelectorIndex()
+	x.addGroups(r.cfg.Groups, recent, period.Period{})
+	groups, known := r.cfg.Past.All()
+	past, err := r.match(ctx, s, groups)
+	if err != nil {
+		return err
+	}
+	x.addGroups(r.cfg.Past, past, known)
+	survey := r.survey.Load()
+	isSurveyed := survey != nil && route.read.From < known.From
+	if isSurveyed {
+		survey.addTo(x, s)
+	}
+	if nodes, isKnown := x.nodesIn(route.read); isKnown && len(nodes) <= route.most {
+		route.Nodes = nodes
+		route.Limited = true
+		route.Surveyed = isSurveyed
+	}
+	return nil
 }
 
 // Learn records that the operation has run on all nodes of the route. concerned has the nodes that may have or lack its
@@ -153,14 +192,13 @@ func (r *Router) withIndex(key eval.Selection, use func(*selectorIndex)) {
 	}
 }
 
-// expire drops the unused indexes, the old surveys, and the nodes whose series have expired, once a minute. The caller holds r.mu.
+// expire drops the unused indexes, and the nodes whose series have expired, once a minute. The caller holds r.mu.
 func (r *Router) expire(now int64) {
 	if now-r.expired < 60 {
 		return
 	}
 	r.expired = now
 	maps.DeleteFunc(r.indexes, func(_ eval.Selection, x *selectorIndex) bool { return now-x.used > keepFor })
-	maps.DeleteFunc(r.surveys, func(_ Subject, s *Survey) bool { return now-s.period.To > keepFor })
 	oldest := now - 2*int64(r.cfg.Retention()/time.Second) // Blocks expire late.
 	r.weight = 0
 	for _, x := range r.indexes {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -28,7 +30,25 @@ type cluster struct {
 	failed bool                // a watch
 	listed int64               // when the watches last began
 	ends   map[string]period.Period
+	past   pastTargets
 }
+
+// pastTargets has one pod of the job shop, which ran on the node "earlier" until an hour before the test.
+type pastTargets struct {
+	known period.Period
+	ended int64
+}
+
+func (p *pastTargets) All() ([]history.Group, period.Period) {
+	outline := targets.Outline{Labels: labels.FromStrings("job", "shop", "namespace", "shop"), Fixed: targets.FixedAll}
+	return []history.Group{{Outline: outline, Pod: "old-0", Nodes: 1}}, p.known
+}
+
+func (p *pastTargets) NodesOf(*history.Group) map[string]period.Period {
+	return map[string]period.Period{"earlier": {From: p.ended - 600, To: p.ended}}
+}
+
+func (*pastTargets) EndsOf(*history.Group) map[string]period.Period { return nil }
 
 func withCluster(t *testing.T, test func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -36,7 +56,8 @@ func withCluster(t *testing.T, test func(*cluster)) {
 		for i := range size {
 			c.nodes["network"] = append(c.nodes["network"], fmt.Sprint(i))
 		}
-		c.router = New(Config{Groups: c, Jobs: c, FewNodes: 64, Uncataloged: c.uncataloged, Retention: func() time.Duration { return 24 * time.Hour }})
+		c.past.ended = time.Now().Unix() - 3600
+		c.router = New(Config{Groups: c, Past: &c.past, Jobs: c, FewNodes: 64, Uncataloged: c.uncataloged, Retention: func() time.Duration { return 24 * time.Hour }})
 		test(c)
 	})
 }
@@ -152,24 +173,66 @@ func TestRouteOfALongWindow(t *testing.T) {
 	})
 }
 
-func TestSurveyIsKeptWhileTheTargetsContinueIt(t *testing.T) {
-	for name, tc := range map[string]struct {
-		events func(*cluster)
-		want   bool
-	}{
-		"nothing happens":    {func(*cluster) {}, true},
-		"it expires":         {func(*cluster) { time.Sleep(keepFor * time.Second) }, false},
-		"a watch has failed": {func(c *cluster) { c.listed = time.Now().Unix() }, false},
+func TestRouteOfTheLastDay(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		const selector, day = `shop_total{namespace="shop"}`, 24 * time.Hour
+		now := time.Now().Unix()
+		c.past.known = period.Period{From: now - 3*3600, To: eval.Forever}
+		c.want(selector, 30*time.Minute, 30*time.Second, "1 2")
+		c.want(selector, 2*time.Hour, 30*time.Second, "1 2 earlier")
+		c.want(`shop_total{namespace="shop", pod=~"web-.+"}`, 2*time.Hour, 30*time.Second, "1 2")
+		c.want(selector, day, 30*time.Second, "all")
+		if !c.router.NeedsSurvey() {
+			t.Error("the day before the history needs no survey")
+		}
+
+		survey := NewSurvey()
+		lacking := func(target coverage.Target, ago int64) *coverage.Coverage {
+			return &coverage.Coverage{Uncollected: []coverage.Absence{{Target: target, From: now - ago, To: now - ago + 60}}}
+		}
+		survey.AddCoverage("failed", new(coverage.Coverage), false)
+		survey.AddCoverage("paused", lacking(coverage.Target{}, 20*3600), true)
+		survey.AddCoverage("refused", lacking(coverage.Target{Namespace: "shop", Job: "shop", Pod: "cart-0"}, 3600), true)
+		survey.AddCoverage("foreign", lacking(coverage.Target{Namespace: "bank", OtherLabels: true}, 3600), true)
+		c.router.KeepSurvey(survey)
+		c.want(selector, day, 30*time.Second, "1 2 earlier failed paused refused")
+		c.want(selector, 4*time.Hour, 30*time.Second, "1 2 earlier failed refused")
+		c.want(`shop_total{namespace="shop", pod=~"web-.+"}`, 4*time.Hour, 30*time.Second, "1 2 failed")
+		c.want(selector, 2*day, 30*time.Second, "all")
+		if c.router.NeedsSurvey() {
+			t.Error("the survey is repeated")
+		}
+
+		time.Sleep(time.Minute)
+		c.past.known.From = time.Now().Unix() // A watch has failed.
+		c.listed = c.past.known.From
+		c.want(selector, time.Hour, 0, "all")
+		if !c.router.NeedsSurvey() {
+			t.Error("the time of the failure needs no survey")
+		}
+	})
+}
+
+func TestPodFilter(t *testing.T) {
+	workloads := []string{"", "db", "web", "web-api", "website"}
+	for selector, want := range map[string]string{
+		`{pod="web-0"}`:                               " web",
+		`{pod=~"web-0|db-1"}`:                         " db web",
+		`{pod=~"web-[^aeiou-]{5,10}-[^aeiou-]{5}"}`:   " web",
+		`{pod=~"web-.+|db-.+"}`:                       " db web web-api",
+		`{pod=~"(?i)^WEB.*"}`:                         " web web-api website",
+		`{pod=~"|db-0"}`:                              " db",
+		`{pod=~"web"}`:                                "",
+		`{pod=~".*-0"}`:                               " db web web-api website",
+		`{pod!~"web-.+", exported_pod=~"website-.+"}`: " db web web-api website",
 	} {
-		withCluster(t, func(c *cluster) {
-			subject := Subject{metric: "shop_total", seconds: hour}
-			c.router.KeepSurvey(subject, NewSurvey(subject))
-			time.Sleep(time.Minute)
-			tc.events(c)
-			if kept := c.router.Survey(subject) != nil; kept != tc.want {
-				c.t.Errorf("%s: kept is %t", name, kept)
-			}
-		})
+		matchers, err := expression.NewParser().ParseMetricSelector(selector)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(slices.DeleteFunc(slices.Clone(workloads), newPodFilter(matchers).excludes), " "); got != want {
+			t.Errorf("%s may match %q, want %q", selector, got, want)
+		}
 	}
 }
 

@@ -25,6 +25,19 @@ func newSelectorIndex() *selectorIndex { return &selectorIndex{nodes: map[string
 // weight is the memory of the index, in units of a node's.
 func (x *selectorIndex) weight() int { return 8 + len(x.nodes) }
 
+// addGroups adds the nodes of a match. known is the time for which the groups have all targets.
+func (x *selectorIndex) addGroups(groups Groups, m match, known period.Period) {
+	now := time.Now().Unix()
+	for _, g := range m.likely {
+		x.addTargets(groups.NodesOf(g), now)
+	}
+	for _, g := range m.unlikely {
+		x.addTargets(groups.EndsOf(g), now)
+	}
+	known.To = min(known.To, now+1)
+	x.known = x.known.Union(period.Of(known))
+}
+
 // addTargets adds the time of some nodes' targets.
 func (x *selectorIndex) addTargets(nodes map[string]period.Period, now int64) {
 	for node, p := range nodes {

@@ -1,137 +1,166 @@
 package routing
 
 import (
-	"slices"
+	"cmp"
 	"sync"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
-	hour, day = 3600, 24 * 3600
 	// surveyMargin is the time that a survey reads before its period. A series may be missed for that long after its last sample.
 	surveyMargin = 15 * 60
-	// maxSurveyBytes limits the memory of a survey. Any further node counts as one with all jobs.
-	maxSurveyBytes = 4 << 20
-	// maxKeptBytes limits the surveys that a router keeps.
-	maxKeptBytes = 2 * maxSurveyBytes
-	// jobBytes is the memory of a job without its labels, and nodeBytes that of each of its nodes.
-	jobBytes, nodeBytes = 128, 24
+	// maxSurveyPlaces limits a survey to about 10 MiB. Any further node counts as one with all series.
+	maxSurveyPlaces = 400_000
+	// maxNodePlaces keeps one node, such as that of a federation, from using that room.
+	maxNodePlaces = 2 * targets.MaxTargets
 )
 
-// A Subject identifies a [Survey].
-type Subject struct {
-	metric string
-	// seconds is how far the survey reaches back.
-	seconds int64
-}
-
-// Subject returns that of the survey which would limit the route of an operation, if there is one.
-func (r *Route) Subject(o *eval.Operation) (s Subject, ok bool) {
-	s.metric = o.Matchers.Required(model.NameLabel)
-	s.seconds = 3 * hour
-	if back := time.Now().Unix() - r.read.From; back > s.seconds {
-		s.seconds = (back-hour+day-1)/day*day + hour
-	}
-	return s, !r.Limited && r.router != nil && s.metric != ""
-}
-
-// A Survey lists the namespaces and jobs for which each node has a metric. After an aggregator's start, hundreds of rules
-// would otherwise each go to all nodes. It is safe for concurrent use.
+// A Survey lists the namespaces, jobs and workloads of which each node has or lacks scraped series. It covers the day before the
+// history of targets began. It is safe for concurrent use.
 type Survey struct {
-	metric string
 	period period.Period
 
-	mu sync.Mutex
-	// nodes has those of each namespace and job. Those in unknown may have or lack any.
-	nodes   map[labels.Labels][]string
-	unknown []string
-	bytes   int
+	mu sync.RWMutex
+	// nodes is indexed by namespace.
+	nodes  map[string]map[origin][]string
+	places int
+	// unknown has the time in which each node may have or lack any series.
+	unknown map[string]period.Set
 }
 
+// An origin describes some series of a namespace. An empty field stands for any value.
+type origin struct{ job, workload string }
+
 // NewSurvey returns a survey that ends now, and has no responses.
-func NewSurvey(of Subject) *Survey {
+func NewSurvey() *Survey {
 	now := time.Now().Unix()
-	// Its rule may have waited for a minute.
-	return &Survey{metric: of.metric, period: period.Period{From: now - of.seconds - 60, To: now}, nodes: map[labels.Labels][]string{}}
+	return &Survey{
+		period: period.Period{From: now - history.PastFor, To: now},
+		nodes:  map[string]map[origin][]string{}, unknown: map[string]period.Set{},
+	}
 }
 
 // Operation returns the listing that all nodes must run, in all namespaces.
 func (s *Survey) Operation() eval.Operation {
 	return eval.Operation{
-		Kind: eval.Names, Scraped: true, Matchers: model.Matchers{model.Equal(model.NameLabel, s.metric)}, Grouping: []string{targets.JobLabel},
+		Kind: eval.Names, Scraped: true, Matchers: model.Matchers{model.Present(model.NameLabel)}, Grouping: []string{targets.JobLabel, model.PodLabel},
 		Start: (s.period.From - surveyMargin) * 1000, End: s.period.To * 1000,
 	}
 }
 
-// Add adds the records of a node.
+// Add adds some records of a node.
 func (s *Survey) Add(node string, records [][]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	before := s.places
 	for _, record := range records {
-		job, err := eval.LabelsOf(record)
-		if err != nil || len(records) > targets.MaxTargets || s.bytes > maxSurveyBytes {
-			s.unknown = append(s.unknown, node)
+		l, err := eval.LabelsOf(record)
+		if err != nil || s.places-before > maxNodePlaces {
+			s.addUnknown(node, s.period)
 			return
 		}
-		if s.nodes[job] == nil {
-			s.bytes += jobBytes + int(job.ByteSize())
-		}
-		s.bytes += nodeBytes
-		s.nodes[job] = append(s.nodes[job], node)
+		s.place(node, l.Get(model.NamespaceLabel), origin{l.Get(targets.JobLabel), targets.WorkloadOf(l.Get(model.PodLabel))})
 	}
 }
 
-// AddUnknown adds the nodes that have not responded, or that lack some scrapes.
-func (s *Survey) AddUnknown(nodes []string) {
+// AddCoverage adds what the response of a node lacks. Only a query of that node can report it.
+func (s *Survey) AddCoverage(node string, c *coverage.Coverage, hasResponded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unknown = append(s.unknown, nodes...)
-}
-
-// Teach lets the router of an operation's route learn from the complete survey.
-func (s *Survey) Teach(route Route, o *eval.Operation) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ofJob := o.Matchers.Only(model.NamespaceLabel, targets.JobLabel)
-	concerned := slices.Clone(s.unknown)
-	for job, nodes := range s.nodes {
-		if o.Scope.Has(job.Get(model.NamespaceLabel)) && ofJob.MatchSeries(job) {
-			concerned = append(concerned, nodes...)
+	if !hasResponded || len(c.Missing) > 0 {
+		s.addUnknown(node, s.period)
+		return
+	}
+	for _, a := range c.Lost {
+		s.addUnknown(node, period.Period{From: a.From, To: a.To})
+	}
+	for _, a := range c.Uncollected {
+		switch t := a.Target; {
+		case t.Namespace == "" || t.OtherNamespaces:
+			s.addUnknown(node, period.Period{From: a.From, To: a.To})
+		case t.OtherLabels:
+			s.place(node, t.Namespace, origin{})
+		default:
+			s.place(node, t.Namespace, origin{t.Job, targets.WorkloadOf(t.Pod)})
 		}
 	}
-	slices.Sort(concerned)
-	route.read = s.period
-	route.Learn(slices.Compact(concerned))
 }
 
-// Survey returns a survey of a subject that the recent targets continue, or nil.
-func (r *Router) Survey(of Subject) *Survey {
-	_, recent := r.cfg.Groups.All()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.expire(time.Now().Unix())
-	if s := r.surveys[of]; s != nil && s.period.To >= recent.From {
-		return s
+func (s *Survey) place(node, namespace string, o origin) {
+	nodes := s.nodes[namespace][o]
+	switch {
+	case len(nodes) > 0 && nodes[len(nodes)-1] == node:
+		return
+	case s.places >= maxSurveyPlaces:
+		s.addUnknown(node, s.period)
+		return
+	case s.nodes[namespace] == nil:
+		s.nodes[namespace] = map[origin][]string{}
 	}
-	return nil
+	s.nodes[namespace][o] = append(nodes, node)
+	s.places++
 }
 
-// KeepSurvey keeps a complete survey for some minutes, unless it lacks many nodes or there is no room.
-func (r *Router) KeepSurvey(of Subject, s *Survey) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	bytes := s.bytes
-	for _, kept := range r.surveys {
-		bytes += kept.bytes + r.cfg.FewNodes*nodeBytes
-	}
-	if len(s.unknown) <= r.cfg.FewNodes && bytes <= maxKeptBytes {
-		r.surveys[of] = s
-	}
+func (s *Survey) addUnknown(node string, p period.Period) {
+	s.unknown[node] = s.unknown[node].Union(period.Set{{From: p.From - surveyMargin, To: p.To + surveyMargin}})
 }
+
+// CountUnknown returns the number of nodes of which the survey shows nothing.
+func (s *Survey) CountUnknown() (n int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, periods := range s.unknown {
+		if periods.Contains(period.Set{s.period}) {
+			n++
+		}
+	}
+	return n
+}
+
+// addTo adds the nodes that may have or lack the series of a selector to an index.
+func (s *Survey) addTo(x *selectorIndex, of *selector) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	whole := period.Set{{From: s.period.From - surveyMargin, To: s.period.To + surveyMargin}}
+	for namespace, origins := range s.nodes {
+		if !of.Scope.Has(namespace) || !of.Matchers.Match(model.NamespaceLabel, namespace) {
+			continue
+		}
+		for o, nodes := range origins {
+			hasJob := o.job == "" || of.Matchers.Match(targets.JobLabel, o.job)
+			if !hasJob || of.pods.excludes(o.workload) {
+				continue
+			}
+			for _, node := range nodes {
+				x.set(node, x.nodes[node].Union(whole))
+			}
+		}
+	}
+	for node, periods := range s.unknown {
+		x.set(node, x.nodes[node].Union(periods))
+	}
+	x.known = x.known.Union(period.Set{{From: s.period.From, To: s.period.To + 1}})
+}
+
+// NeedsSurvey reports whether the history of targets has begun less than a day ago, and after the last survey.
+// It drops a survey that is no longer of use.
+func (r *Router) NeedsSurvey() bool {
+	_, known := r.cfg.Past.All()
+	isYoung := known.From > time.Now().Unix()-history.PastFor
+	last := cmp.Or(r.survey.Load(), new(Survey))
+	if isYoung && last.period.To >= known.From {
+		return false
+	}
+	r.survey.Store(nil)
+	return isYoung
+}
+
+// KeepSurvey lets the router use a survey to which all nodes have been added.
+func (r *Router) KeepSurvey(s *Survey) { r.survey.Store(s) }

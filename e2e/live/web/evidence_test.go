@@ -100,12 +100,13 @@ func testLeak(b *tab, s *story) {
 
 	// Other pods have started, have had a spike, or follow the time of day.
 	visit(b, s.page+"/#/?of=pods&range=24h")
+	b.rows(leak.Pod) // It loads further rows, whose growth is checked next.
+	await(b, text("main")+`.includes("an hour, and reaches its limit at about")`, true)
 	for pod, row := range b.rows(leak.Pod) {
 		if strings.Contains(row["memoryChange"], "grows by") && !strings.HasPrefix(pod, "cart-") {
 			b.t.Errorf("%s is marked as growing: %s", pod, row["memoryChange"])
 		}
 	}
-	b.shows("main", "an hour, and reaches its limit at about")
 }
 
 // growsBy checks the estimated rate of a pod of cart, which leaks 372 MiB in a cycle. Its memory also has noise.

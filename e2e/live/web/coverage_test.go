@@ -97,7 +97,7 @@ func testCoverage(b *tab, f *fleet) {
 	open("networkRx", pod, "affects: pressure and network")
 
 	// The search offers a silent node, and does not deny its pods.
-	open("latest=", "", "affects: current values")
+	open("latest=", "", "current values") // The summary is affected too, and may be named first.
 	b.press("/")
 	b.write("node-1")
 	await(b, `document.getElementById("found").textContent`, "node-1nodeNot searched: 1 missing node")

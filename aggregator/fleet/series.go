@@ -60,8 +60,8 @@ func (f *Fleet) runOperations(ctx context.Context, operations []*seriesOperation
 	run := seriesRun{fleet: f, operations: operations, checker: f.newChecker(ctx, operations)}
 	var whole eval.Request
 	for _, o := range operations {
-		if o.route.Surveyed {
-			o.route.Add(run.checker.Concerned(&o.whole))
+		if o.route.Limited && o.route.Survey != nil {
+			o.route.Add(slices.Concat(run.checker.Concerned(&o.whole), f.missedBy(o.route.Survey)))
 		}
 		whole.Operations = append(whole.Operations, o.sent)
 	}

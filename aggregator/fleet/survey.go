@@ -74,3 +74,13 @@ func (f *Fleet) surveySeries(ctx context.Context) {
 		f.Router.KeepSurvey(survey)
 	}
 }
+
+// missedBy returns the nodes that have history of a survey's time, and were not registered when it ran.
+func (f *Fleet) missedBy(survey *routing.Survey) (nodes []string) {
+	for n := range f.Inventory.View().Register.Overlapping(survey.Period()) {
+		if !survey.Has(n.Name) {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}

@@ -45,7 +45,7 @@ func (r *reader) detect(ctx context.Context, all []*apiv1.Workload, p Span) map[
 	return found
 }
 
-// ownFeeds returns the feeds that the pods of a workload serve, or the pods of the namespace if w is nil.
+// ownFeeds returns the feeds that the pods of a workload serve, or all that the request reads if w is nil.
 func (r *reader) ownFeeds(ctx context.Context, namespace string, w *apiv1.Workload, p Span) (all []feed) {
 	followed := r.conventionsIn(ctx, namespace, w, p)
 	if len(followed) == 0 {
@@ -113,7 +113,7 @@ func (r *reader) readFeed(ctx context.Context, f feed, only *apiv1.Workload, all
 	return found
 }
 
-// conventionsIn returns the conventions that the pods of a workload follow, or the pods of the namespace if w is nil.
+// conventionsIn returns the conventions that the pods of a workload follow, or all that the request reads if w is nil.
 func (r *reader) conventionsIn(ctx context.Context, namespace string, w *apiv1.Workload, p Span) []convention {
 	if r.err != nil {
 		return nil

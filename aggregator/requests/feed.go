@@ -98,12 +98,9 @@ const (
 	maxUncut = 46
 )
 
-// podPattern returns a pattern for the names of a workload's pods, or of all if w is nil. Unlike a list of names, it stays valid
+// podPattern returns a pattern for the names of a workload's pods. Unlike a list of names, it stays valid
 // in a saved query. Workloads whose names agree in their first 58 bytes share it.
 func podPattern(w *apiv1.Workload) string {
-	if w == nil {
-		return ".+"
-	}
 	name := literal(w.Name)
 	switch kind := state.Kind(w.Kind); {
 	case kind == state.KindPod:

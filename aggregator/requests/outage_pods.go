@@ -72,7 +72,7 @@ func byPort(all []coverage.Target) map[scrapedPort][]coverage.Target {
 	return groups
 }
 
-// silentPorts returns the silent targets of a workload's pods, or of the namespace if w is nil.
+// silentPorts returns the silent targets of a workload's pods, or of all that the request reads if w is nil.
 func (r *reader) silentPorts(ctx context.Context, namespace string, w *apiv1.Workload, p Span) targetStates {
 	return r.silentTargets(ctx, r.ownFeed(convention{}, namespace).selector(w, nil), p)
 }

@@ -18,7 +18,7 @@ const pushReach = 3600
 // own, so only the end of its series shows an outage.
 type pushers struct{ current, silent []string }
 
-// pushersAt returns the pushers at the end of a span. It covers the namespace if w is nil.
+// pushersAt returns the pushers at the end of a span. If w is nil, it covers the namespace.
 func (r *reader) pushersAt(ctx context.Context, namespace string, w *apiv1.Workload, p Span) pushers {
 	scope := func(metric string) model.Matchers {
 		ms := model.Matchers{model.AnyOf(model.NamespaceLabel, r.reporters(namespace, metric)...), model.Equal(senderNamespaceLabel, namespace)}

@@ -25,7 +25,7 @@ type scrapes struct {
 	slow map[podJob]bool
 }
 
-// scrapesIn describes the targets of a workload, or of the namespace if w is nil. One query serves all feeds.
+// scrapesIn describes the targets of a workload, or of all that the request reads if w is nil. One query serves all feeds.
 func (r *reader) scrapesIn(ctx context.Context, namespace string, w *apiv1.Workload, p Span) scrapes {
 	const lastingSuffix = "lasting"
 	s := r.ownFeed(convention{}, namespace).selector(w, nil)

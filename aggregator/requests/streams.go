@@ -29,7 +29,7 @@ func (f feed) withoutStreams(statusLabels []string) (ms model.Matchers) {
 }
 
 // methodsByDuration returns the methods whose calls were long in the hour before some time, and those whose calls were short.
-// It reads a workload, or the namespace if w is nil.
+// It reads a workload, or all that the request reads if w is nil.
 func (r *reader) methodsByDuration(ctx context.Context, f feed, w *apiv1.Workload, end int64) (long, short []string) {
 	s := f.selector(w, f.endpoints)
 	for _, st := range f.statuses { // A call that runs into its deadline is long too.

@@ -12,7 +12,7 @@ import (
 const (
 	// A metric stays in the catalog for keepFor after an agent last had it. Each distinct catalog of a target is
 	// fetched again after refetchAfter, which renews its metrics.
-	keepFor, refetchAfter = 24 * time.Hour, time.Hour
+	keepFor, refetchAfter = 26 * time.Hour, time.Hour
 	// maxFetches limits the catalogs that are fetched after one update.
 	maxFetches = 16
 	// maxBytes limits the memory of the catalog, and maxNamespaceBytes that of each namespace. metricOverhead is the

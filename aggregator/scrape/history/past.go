@@ -10,8 +10,10 @@ import (
 const (
 	// PastFor is how long the groups of ended targets are remembered, in seconds. It covers a view of a day with its windows.
 	PastFor = 26 * 3600
-	// maxPastPlaces limits their nodes and ends to about 25 MiB. Beyond it, the record begins anew.
-	maxPastPlaces = 400_000
+	// maxPastBytes limits their memory. Beyond it, the record begins anew, and queries of earlier time need a survey.
+	maxPastBytes = 32 << 20
+	// groupBytes is the memory of a group without its labels, and placeBytes the memory of each of its nodes and ends.
+	groupBytes, placeBytes = 1024, 64
 	// expirePastEvery is how often the oldest are dropped, in seconds.
 	expirePastEvery = 20 * expireEvery
 )
@@ -51,7 +53,7 @@ func (g *Groups) commitPast(now int64, current bool) {
 	if now%expirePastEvery == 0 {
 		g.removeBefore(now - PastFor - recentFor)
 	}
-	if now%expireEvery == 0 && g.countPlaces() > maxPastPlaces {
+	if now%expireEvery == 0 && g.bytes() > maxPastBytes {
 		g.removeBefore(forever)
 		current = false
 	}
@@ -62,9 +64,9 @@ func (g *Groups) commitPast(now int64, current bool) {
 	}
 }
 
-func (g *Groups) countPlaces() (n int) {
+func (g *Groups) bytes() (n int) {
 	for _, placed := range g.groups {
-		n += len(placed.nodes) + len(placed.ends)
+		n += groupBytes + 2*int(placed.Labels.ByteSize()) + placeBytes*(len(placed.nodes)+len(placed.ends))
 	}
 	return n
 }

@@ -68,15 +68,25 @@ func compile(pattern string) (*syntax.Prog, error) {
 func mayBeginWith(program *syntax.Prog, prefix string) bool {
 	states := []uint32{uint32(program.Start)}
 	for _, r := range prefix {
-		states = advance(program, states, r)
+		var ok bool
+		states, ok = advance(program, states, r)
+		if !ok {
+			return true
+		}
 	}
 	return len(states) > 0
 }
 
-// advance returns the states that follow some others after a rune.
-func advance(program *syntax.Prog, states []uint32, r rune) (next []uint32) {
+// maxVisited limits the work for one rune. It suffices for a list of hundreds of workloads.
+const maxVisited = 512
+
+// advance returns the states that follow some others after a rune. It fails beyond [maxVisited].
+func advance(program *syntax.Prog, states []uint32, r rune) (next []uint32, ok bool) {
 	var visited []uint32
 	for len(states) > 0 {
+		if len(visited) >= maxVisited {
+			return nil, false
+		}
 		state := states[len(states)-1]
 		states = states[:len(states)-1]
 		i, isVisited := slices.BinarySearch(visited, state)
@@ -96,5 +106,5 @@ func advance(program *syntax.Prog, states []uint32, r rune) (next []uint32) {
 		case syntax.InstMatch, syntax.InstFail:
 		}
 	}
-	return next
+	return next, true
 }

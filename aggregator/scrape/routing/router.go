@@ -72,9 +72,9 @@ type Route struct {
 	// Limited is set if only Nodes, which is sorted, may have selected series or lack any.
 	Limited bool
 	Nodes   []string
-	// Surveyed is set if Nodes comes from a [Survey]. That lacks the nodes which only the records of unscraped targets concern,
-	// because these may be restored later.
-	Surveyed bool
+	// Survey, if not nil, covers a part of the operation's time. Nodes may then lack what has been restored since: the nodes
+	// that the survey lacks, and those that only the records of unscraped targets concern. The caller must add them.
+	Survey *Survey
 
 	// router is nil if the responses would add nothing to the index of key. They describe the period read.
 	router *Router
@@ -114,6 +114,9 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 			route.router = r
 		}
 	}
+	if survey := r.survey.Load(); survey != nil && route.read.From < survey.period.To {
+		route.Survey = survey
+	}
 	if !route.Limited {
 		if err := r.routeByPast(ctx, &route, s, m); err != nil {
 			return Route{}, err
@@ -134,8 +137,6 @@ func (r *Route) Add(nodes []string) {
 
 // routeByPast limits a route that no index has, if the targets of the last day and the survey cover its time. recent is the
 // selector's match of the recent targets.
-//
-// A job's metrics are forgotten a day after it has last served them. Only a longer retention has such series in the two hours before.
 func (r *Router) routeByPast(ctx context.Context, route *Route, s *selector, recent match) error {
 	if route.read.From < time.Now().Unix()-history.PastFor {
 		return nil
@@ -148,15 +149,14 @@ func (r *Router) routeByPast(ctx context.Context, route *Route, s *selector, rec
 		return err
 	}
 	x.addGroups(r.cfg.Past, past, known)
-	survey := r.survey.Load()
-	isSurveyed := survey != nil && route.read.From < known.From
-	if isSurveyed {
-		survey.addTo(x, s)
+	if route.Survey != nil && route.read.From < known.From {
+		if err := route.Survey.addTo(ctx, x, s); err != nil {
+			return err
+		}
 	}
 	if nodes, isKnown := x.nodesIn(route.read); isKnown && len(nodes) <= route.most {
 		route.Nodes = nodes
 		route.Limited = true
-		route.Surveyed = isSurveyed
 	}
 	return nil
 }

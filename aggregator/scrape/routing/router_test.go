@@ -223,6 +223,7 @@ func TestPodFilter(t *testing.T) {
 		`{pod=~"(?i)^WEB.*"}`:                         " web web-api website",
 		`{pod=~"|db-0"}`:                              " db",
 		`{pod=~"web"}`:                                "",
+		`{pod=~"x(?:.?){900}|(?:a?){900}"}`:           " db web web-api website",
 		`{pod=~".*-0"}`:                               " db web web-api website",
 		`{pod!~"web-.+", exported_pod=~"website-.+"}`: " db web web-api website",
 	} {

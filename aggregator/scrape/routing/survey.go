@@ -2,6 +2,8 @@ package routing
 
 import (
 	"cmp"
+	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,10 +18,11 @@ import (
 const (
 	// surveyMargin is the time that a survey reads before its period. A series may be missed for that long after its last sample.
 	surveyMargin = 15 * 60
-	// maxSurveyPlaces limits a survey to about 10 MiB. Any further node counts as one with all series.
-	maxSurveyPlaces = 400_000
-	// maxNodePlaces keeps one node, such as that of a federation, from using that room.
-	maxNodePlaces = 2 * targets.MaxTargets
+	// maxSurveyBytes limits the memory of a survey. Any further node counts as one with all series. maxNodeBytes keeps
+	// one node, such as that of a federation, from using that room.
+	maxSurveyBytes, maxNodeBytes = 24 << 20, 256 << 10
+	// originBytes is the memory of an origin without its texts, and placeBytes the memory of each of its nodes.
+	originBytes, placeBytes = 128, 24
 )
 
 // A Survey lists the namespaces, jobs and workloads of which each node has or lacks scraped series. It covers the day before the
@@ -29,8 +32,10 @@ type Survey struct {
 
 	mu sync.RWMutex
 	// nodes is indexed by namespace.
-	nodes  map[string]map[origin][]string
-	places int
+	nodes map[string]map[origin][]string
+	bytes int
+	// queried has the nodes that the survey describes.
+	queried map[string]bool
 	// unknown has the time in which each node may have or lack any series.
 	unknown map[string]period.Set
 }
@@ -43,7 +48,7 @@ func NewSurvey() *Survey {
 	now := time.Now().Unix()
 	return &Survey{
 		period: period.Period{From: now - history.PastFor, To: now},
-		nodes:  map[string]map[origin][]string{}, unknown: map[string]period.Set{},
+		nodes:  map[string]map[origin][]string{}, queried: map[string]bool{}, unknown: map[string]period.Set{},
 	}
 }
 
@@ -59,10 +64,10 @@ func (s *Survey) Operation() eval.Operation {
 func (s *Survey) Add(node string, records [][]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before := s.places
+	before := s.bytes
 	for _, record := range records {
 		l, err := eval.LabelsOf(record)
-		if err != nil || s.places-before > maxNodePlaces {
+		if err != nil || s.bytes-before > maxNodeBytes {
 			s.addUnknown(node, s.period)
 			return
 		}
@@ -74,6 +79,7 @@ func (s *Survey) Add(node string, records [][]byte) {
 func (s *Survey) AddCoverage(node string, c *coverage.Coverage, hasResponded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.queried[node] = true
 	if !hasResponded || len(c.Missing) > 0 {
 		s.addUnknown(node, s.period)
 		return
@@ -98,18 +104,32 @@ func (s *Survey) place(node, namespace string, o origin) {
 	switch {
 	case len(nodes) > 0 && nodes[len(nodes)-1] == node:
 		return
-	case s.places >= maxSurveyPlaces:
+	case s.bytes >= maxSurveyBytes:
 		s.addUnknown(node, s.period)
 		return
 	case s.nodes[namespace] == nil:
-		s.nodes[namespace] = map[origin][]string{}
+		s.nodes[strings.Clone(namespace)] = map[origin][]string{}
 	}
+	if len(nodes) == 0 {
+		s.bytes += originBytes + len(namespace) + len(o.job) + len(o.workload)
+	}
+	o = origin{strings.Clone(o.job), strings.Clone(o.workload)} // They would keep all labels of a record in memory.
 	s.nodes[namespace][o] = append(nodes, node)
-	s.places++
+	s.bytes += placeBytes
 }
 
 func (s *Survey) addUnknown(node string, p period.Period) {
 	s.unknown[node] = s.unknown[node].Union(period.Set{{From: p.From - surveyMargin, To: p.To + surveyMargin}})
+}
+
+// Period returns the time that the survey covers.
+func (s *Survey) Period() period.Period { return s.period }
+
+// Has reports whether the survey describes a node.
+func (s *Survey) Has(node string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.queried[node]
 }
 
 // CountUnknown returns the number of nodes of which the survey shows nothing.
@@ -125,7 +145,7 @@ func (s *Survey) CountUnknown() (n int) {
 }
 
 // addTo adds the nodes that may have or lack the series of a selector to an index.
-func (s *Survey) addTo(x *selectorIndex, of *selector) {
+func (s *Survey) addTo(ctx context.Context, x *selectorIndex, of *selector) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	whole := period.Set{{From: s.period.From - surveyMargin, To: s.period.To + surveyMargin}}
@@ -134,6 +154,9 @@ func (s *Survey) addTo(x *selectorIndex, of *selector) {
 			continue
 		}
 		for o, nodes := range origins {
+			if err := ctx.Err(); err != nil { // A long regular expression is slow to match.
+				return err
+			}
 			hasJob := o.job == "" || of.Matchers.Match(targets.JobLabel, o.job)
 			if !hasJob || of.pods.excludes(o.workload) {
 				continue
@@ -147,6 +170,7 @@ func (s *Survey) addTo(x *selectorIndex, of *selector) {
 		x.set(node, x.nodes[node].Union(periods))
 	}
 	x.known = x.known.Union(period.Set{{From: s.period.From, To: s.period.To + 1}})
+	return nil
 }
 
 // NeedsSurvey reports whether the history of targets has begun less than a day ago, and after the last survey.

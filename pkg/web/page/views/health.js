@@ -133,6 +133,7 @@ export class HealthView {
     replace(this.verdict, failures, summary(all, this.namespace));
     const note = [
       health.length < total && `The table has the first ${health.length} of ${count(total, 'workload')}.`,
+      health.length < total && 'The others were searched for failing requests, but their figures were not read.',
       'Requests, errors and latency cover the last 5 minutes. Restarts are those of the current pods.',
       rolloutsSince ? `Rollouts are known since ${moment(rolloutsSince)}.` : 'Rollouts are unknown.',
     ];

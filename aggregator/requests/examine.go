@@ -103,7 +103,7 @@ func (x examiner) conclude(ctx context.Context, r *reader, w *apiv1.Workload, ow
 		return conclusion{why: own.outage.clause, namesWorkload: true}
 	case earlier.Held && r.isChecked(w) && r.lacksReporter(ctx, w.Namespace, p):
 		return conclusion{why: "a proxy or a collector has not been scraped since this aggregator started"}
-	case earlier.Held && len(own.readings) == 0 && r.wasSilent(ctx, w, p.From):
+	case earlier.Held && r.wasSilent(ctx, w, p.From):
 		return conclusion{why: "a target has only just returned"}
 	case isKnown || hasStopped:
 		return conclusion{outcome: search.NotFound}

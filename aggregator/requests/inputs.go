@@ -16,6 +16,7 @@ type Objects interface {
 	OwnerOfPod(namespace, pod string) (state.Owner, bool)
 	IsActive(namespace, pod string) bool
 	IsReady(namespace, pod string) bool
+	HasReplica(namespace, pod string) bool
 	CountTargets(namespace, pod, job string) int
 	OwnersOfBackend(naming serving.Naming, namespace, name string) []state.Ref
 	LowestThreshold() float64

@@ -22,6 +22,8 @@ type silentSource struct {
 	// isTotal is set if nothing of the source works. Otherwise hasLoad is set if its silent part is ready, and so gets requests.
 	isTotal, hasLoad bool
 	isProxy          bool
+	// mayWork is set if the source is silent only for the workloads that have no reading from it.
+	mayWork bool
 	// supplies reports whether a feed comes from the source.
 	supplies func(feed) bool
 }
@@ -30,7 +32,7 @@ type silentSource struct {
 type extent int
 
 const (
-	intact extent = iota
+	_ extent = iota // Nothing is silent.
 	// idlePods means that the silent pods are not ready.
 	idlePods
 	// coveredPods means that the pods are silent, and that another source counts their requests.
@@ -75,12 +77,17 @@ func (c currentReadings) traffic() *apiv1.Traffic {
 		return nil
 	}
 	t := choose(slices.Clone(c.readings)).traffic()
-	mayReassure := t.ErrorRatio != nil && *t.ErrorRatio < defaultThreshold
-	if c.outage.extent == withoutProxy && mayReassure {
+	c.outage.hideLowErrors(t)
+	return t
+}
+
+// hideLowErrors removes a ratio of errors that would reassure, if a proxy's errors are missing. t may be nil.
+func (o outage) hideLowErrors(t *apiv1.Traffic) {
+	mayReassure := t != nil && t.ErrorRatio != nil && *t.ErrorRatio < defaultThreshold
+	if o.extent == withoutProxy && mayReassure {
 		t.ErrorRatio = nil
 		t.ErrorsSource = ""
 	}
-	return t
 }
 
 // detectCurrent is like detect for a span whose figures stand for its end. It omits the readings of the sources that are silent
@@ -113,11 +120,14 @@ func (r *reader) silentSources(ctx context.Context, all []*apiv1.Workload, p Spa
 // wasSilent reports whether a workload may have had a silent source at some time.
 func (r *reader) wasSilent(ctx context.Context, w *apiv1.Workload, at int64) bool {
 	sources := r.silentSources(ctx, []*apiv1.Workload{w}, Span{From: at - currentLength, To: at})
-	return len(sources[w]) > 0 || r.err != nil
+	return slices.ContainsFunc(sources[w], func(s silentSource) bool { return !s.mayWork }) || r.err != nil
 }
 
 // withoutSilent removes the readings of the sources of which nothing works.
 func withoutSilent(w *apiv1.Workload, readings []reading, sources []silentSource) currentReadings {
+	sources = slices.DeleteFunc(slices.Clone(sources), func(s silentSource) bool {
+		return s.mayWork && slices.ContainsFunc(readings, func(one reading) bool { return s.supplies(one.feed) })
+	})
 	c := currentReadings{readings: slices.DeleteFunc(slices.Clone(readings), func(one reading) bool {
 		return slices.ContainsFunc(sources, func(s silentSource) bool { return s.isTotal && s.supplies(one.feed) })
 	})}

@@ -11,10 +11,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// proxyTargets has the targets of the jobs that serve one metric of proxies. working is set only if some are silent.
+// returnTime is how long a target takes to have a rate, in seconds.
+const returnTime = 180
+
+// proxyTargets has the targets of the jobs that serve one metric of proxies.
 type proxyTargets struct {
-	silent  targetStates
-	working []coverage.Target
+	silent targetStates
+	// established has the working targets that also worked returnTime ago.
+	working, established []coverage.Target
+	// isSteady is set if none is silent, and each job has an established target.
+	isSteady bool
 }
 
 // silentProxies returns the proxies that have counted requests of some workloads, and are silent at the end of a span. only is
@@ -31,7 +37,7 @@ func (r *reader) silentProxies(ctx context.Context, only *apiv1.Workload, all []
 			r.withAllRights(ctx, func(ctx context.Context) { proxy = r.proxyTargetsOf(ctx, f, p) })
 			byMetric[f.requests()] = proxy
 		}
-		if len(proxy.silent) == 0 {
+		if proxy.isSteady {
 			continue
 		}
 		counters := r.countersOf(ctx, f, only, p)
@@ -53,15 +59,15 @@ func (r *reader) proxyTargetsOf(ctx context.Context, f feed, p Span) (found prox
 		jobs = append(jobs, byNamespace[namespace]...)
 	}
 	if len(jobs) == 0 {
-		return found
+		return proxyTargets{isSteady: true}
 	}
 	ms := model.Matchers{model.AnyOf(model.NamespaceLabel, namespaces...), model.AnyOf(targets.JobLabel, jobs...)}
 	isOther := func(t coverage.Target) bool { return !r.Store.HasServed(t, model.Equal(model.NameLabel, f.requests())) }
 	found.silent = r.silentTargets(ctx, ms, p)
 	maps.DeleteFunc(found.silent, func(t coverage.Target, _ string) bool { return isOther(t) })
-	if len(found.silent) > 0 {
-		found.working = slices.DeleteFunc(r.workingTargets(ctx, ms, p, found.silent), isOther)
-	}
+	found.working = slices.DeleteFunc(r.workingTargets(ctx, ms, p, found.silent), isOther)
+	earlier := r.workingTargets(ctx, ms, Span{From: p.From - returnTime, To: p.To - returnTime}, nil)
+	found.established = slices.DeleteFunc(slices.Clone(found.working), func(t coverage.Target) bool { return !slices.Contains(earlier, t) })
 	// The other ports of a pod that is scraped serve no metrics, as with an annotation that names no port.
 	maps.DeleteFunc(found.silent, func(t coverage.Target, state string) bool {
 		isOfSamePod := func(other coverage.Target) bool {
@@ -69,11 +75,16 @@ func (r *reader) proxyTargetsOf(ctx context.Context, f feed, p Span) (found prox
 		}
 		return state == isDown && slices.ContainsFunc(found.working, isOfSamePod)
 	})
+	isUnsettled := func(job string) bool {
+		return !slices.ContainsFunc(found.established, func(t coverage.Target) bool { return t.Job == job })
+	}
+	found.isSteady = len(found.silent) == 0 && !slices.ContainsFunc(jobs, isUnsettled)
 	return found
 }
 
-// counters has the jobs and pods of a proxy that have counted requests, by the name of the backend.
-type counters map[string][]podJob
+// counters has the targets of a proxy that have counted requests, by the name of the backend. They have only a job and a pod,
+// because their series may have another namespace.
+type counters map[string][]coverage.Target
 
 // countersOf returns the counters of a feed in the last [outageReach], for a workload or for all if w is nil.
 func (r *reader) countersOf(ctx context.Context, f feed, w *apiv1.Workload, p Span) counters {
@@ -83,14 +94,14 @@ func (r *reader) countersOf(ctx context.Context, f feed, w *apiv1.Workload, p Sp
 	r.withoutLacks(func() {
 		for _, series := range r.queryFeed(ctx, f, text, p, 1) {
 			l := series.Metric
-			found[l.Get(f.ownerLabel)] = append(found[l.Get(f.ownerLabel)], podJob{l.Get(model.PodLabel), l.Get(targets.JobLabel)})
+			found[l.Get(f.ownerLabel)] = append(found[l.Get(f.ownerLabel)], coverage.Target{Pod: l.Get(model.PodLabel), Job: l.Get(targets.JobLabel)})
 		}
 	})
 	return found
 }
 
 // of returns the counters of one workload.
-func (all counters) of(f feed, w *apiv1.Workload) (own []podJob) {
+func (all counters) of(f feed, w *apiv1.Workload) (own []coverage.Target) {
 	if f.ownerPattern(w) == "" {
 		return nil
 	}
@@ -104,9 +115,9 @@ func (all counters) of(f feed, w *apiv1.Workload) (own []podJob) {
 }
 
 // judgeProxy reports whether a proxy is silent for the workload that has some counters. New pods may have replaced those.
-func (r *reader) judgeProxy(f feed, proxy proxyTargets, own []podJob) (_ silentSource, isSilent bool) {
+func (r *reader) judgeProxy(f feed, proxy proxyTargets, own []coverage.Target) (_ silentSource, isSilent bool) {
 	isOfOwnJob := func(t coverage.Target) bool {
-		return slices.ContainsFunc(own, func(counter podJob) bool { return counter.job == t.Job })
+		return slices.ContainsFunc(own, func(counter coverage.Target) bool { return counter.Job == t.Job })
 	}
 	source := silentSource{
 		isProxy: true, isTotal: !slices.ContainsFunc(proxy.working, isOfOwnJob),
@@ -118,12 +129,30 @@ func (r *reader) judgeProxy(f feed, proxy proxyTargets, own []podJob) (_ silentS
 			states = append(states, state)
 		}
 	}
-	if len(states) == 0 {
+	switch {
+	case len(states) > 0:
+		source.why = "a target of " + f.proxy + " " + slices.Min(states)
+	case source.isTotal && r.proxyRemains(f, own):
+		source.why = f.proxy + " has no target any more"
+	case !source.isTotal && !slices.ContainsFunc(proxy.established, isOfOwnJob):
+		source.why = "a target of " + f.proxy + " has only just returned"
+		source.isTotal = true
+		source.mayWork = true
+	default:
 		return source, false
 	}
 	source.hasLoad = true
-	source.why = "a target of " + f.proxy + " " + slices.Min(states)
 	return source, true
+}
+
+// proxyRemains reports whether the workload of any counter still has a pod. Otherwise the proxy was removed.
+func (r *reader) proxyRemains(f feed, all []coverage.Target) bool {
+	for _, namespace := range r.reporters(f.namespace, f.requests()) {
+		if slices.ContainsFunc(all, func(t coverage.Target) bool { return r.Objects.HasReplica(namespace, t.Pod) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // lacksReporter reports whether a proxy or a collector has had series in the last [outageReach] that no known target serves. A new

@@ -105,6 +105,9 @@ func (s *Source) describe(ctx context.Context, r *reader, w *apiv1.Workload, p S
 	}
 	chosen := choose(readings)
 	s.addVerdict(ctx, r, chosen, w, p)
+	for i := range w.Revisions {
+		down.hideLowErrors(w.Revisions[i].Traffic)
+	}
 	r.withoutLacks(func() { // Each chart has its own warnings.
 		chosen.errors = r.mostFailingIn(ctx, chosen.errors, readings, w, p)
 		r.addVisibleCharts(ctx, chosen, readings, w, p)

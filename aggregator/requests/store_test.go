@@ -66,6 +66,8 @@ func (o objects) IsActive(namespace, pod string) bool {
 	return (exists || namespace == "ingress") && !strings.HasSuffix(pod, "zzzzz")
 }
 
+func (objects) HasReplica(_, _ string) bool { return false }
+
 // IsReady is also false for the pods whose names end with uuuuu.
 func (o objects) IsReady(namespace, pod string) bool {
 	return o.IsActive(namespace, pod) && !strings.HasSuffix(pod, "uuuuu")

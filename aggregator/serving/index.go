@@ -112,6 +112,27 @@ func (x *Index) IsReady(namespace, pod string) bool {
 	return o != nil && state.ConditionOf(o.Pod.Conditions, "Ready").Status == "True"
 }
 
+// HasReplica reports whether a pod, or another of its workload, exists and has not finished. It judges by their names.
+func (x *Index) HasReplica(namespace, pod string) bool {
+	if x == nil {
+		return false
+	}
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	ns := x.namespaces[namespace]
+	if ns == nil {
+		return false
+	}
+	workload := targets.WorkloadOf(pod)
+	for name, p := range ns.pods {
+		isReplica := name == pod || (workload != "" && targets.WorkloadOf(name) == workload)
+		if isReplica && !hasFinished(p.object) {
+			return true
+		}
+	}
+	return false
+}
+
 // activePod returns nil unless the pod is active.
 func (x *Index) activePod(namespace, pod string) *state.Object {
 	if x == nil {

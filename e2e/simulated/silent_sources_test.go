@@ -264,6 +264,7 @@ func (s *sources) testSilencing(way silencing) {
 	way.set(s, false)
 	s.wait(8 * time.Minute)
 	wantAll(checkedPods, "none")
+	s.wait(4 * time.Minute) // keep_firing_for
 	s.wantAbsent("/api/v1/alerts", problems.RequestsFailingAlert)
 }
 
@@ -321,5 +322,35 @@ func TestSparePortOfAProxyIsNoOutage(t *testing.T) {
 		s.wantValue(`count(up{pod="ingress-0"} == 0)`, s.second()-30, "1")
 		s.want(behindProxy, "none")
 		s.wantAbsent("/api/v1/health/shop", "trafficOutage")
+	})
+}
+
+func TestProxyWithoutARateIsNotHealthy(t *testing.T) {
+	t.Parallel()
+	withSilentSources(t, func(s *sources) {
+		wantNoHealth := func(d time.Duration, outcomes ...string) {
+			t.Helper()
+			for range d / (20 * time.Second) {
+				s.wait(20 * time.Second)
+				s.want(behindProxy, outcomes...)
+				s.wantAbsent("/api/v1/workload/shop/Pod/"+behindProxy.name, `"errorRatio":0,`, `"errorRatio":0}`)
+			}
+		}
+		s.setFailing(true)
+		s.wait(8 * time.Minute)
+		s.suffix.Store(new("<html>"))
+		wantNoHealth(6*time.Minute, "found", "held")
+		s.log("the target returns")
+		s.suffix.Store(new(""))
+		wantNoHealth(6*time.Minute, "found", "held")
+
+		s.log("the monitor selects nothing")
+		s.monitor(trustedNamespace, "all", `{"selector": {"matchLabels": {"app": "none"}}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		wantNoHealth(8*time.Minute, "found", "held")
+		s.wantForShop("ingress-nginx has no target any more", "/api/v1/health/shop")
+		s.log("the proxy is removed")
+		s.forget(trustedNamespace + "/ingress-0")
+		s.wait(3 * time.Minute)
+		s.want(behindProxy, "none")
 	})
 }

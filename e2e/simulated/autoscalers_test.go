@@ -13,6 +13,7 @@ import (
 	apps "k8s.io/api/apps/v1"
 	autoscaling "k8s.io/api/autoscaling/v2"
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -255,6 +256,12 @@ func TestUnreadyBrokerIsMissingFromAQueue(t *testing.T) {
 			c.wantCustom("shop/queue_length", "error: .* web-1 .*")
 		}
 		c.wantCustom("shop/http_requests", "2")
+		second.serves(fixed("uptime_seconds 1\n"))
+		c.wait(time.Minute)
+		c.wantCustom("shop/queue_length", "error: .* web-1 has no such series, and its pod is not ready.*")
+		second.serves(worker)
+		c.wait(time.Minute)
+		c.wantCustom("shop/queue_length", "14")
 
 		c.undeploy(second)
 		c.create(&apps.StatefulSet{ObjectMeta: c.oldInShop("web"), Spec: apps.StatefulSetSpec{Replicas: new(int32(2))}})
@@ -413,5 +420,33 @@ func TestPollsSendNoRequests(t *testing.T) {
 		if got := requestsOfAMinute(func() {}); got != idle {
 			t.Errorf("after the last poll, node-1 has received %d requests in a minute, and %d before the first", got, idle)
 		}
+	})
+}
+
+func TestRollingUpdateDoesNotLowerARate(t *testing.T) {
+	t.Parallel()
+	const replicas, perReplica = 10, 2
+	withScraping(t, func(c *churn) {
+		var pods []*application
+		for i := range replicas {
+			pods = append(pods, c.deployWorker("node-1", "shop", fmt.Sprint("web-bbbbbbbb-xxxx", i)))
+		}
+		c.autoscale("web", replicas, fmt.Sprintf(`{external: {metric: {name: http_requests}, target: {type: AverageValue, averageValue: %d}}}`, perReplica))
+		c.advance(400)
+		c.wantCustom("shop/http_requests", "20")
+		for step := range 5 * replicas {
+			if step < replicas {
+				c.undeploy(pods[step])
+				c.deployWorker("node-2", "shop", fmt.Sprint("web-cccccccc-xxxx", step))
+			}
+			c.wait(5 * time.Second)
+			if text := c.customMetric("shop/http_requests"); !strings.HasPrefix(text, "error: ") {
+				quantity := resource.MustParse(text)
+				if got := proposal(quantity.AsApproximateFloat64(), perReplica, replicas); got < replicas {
+					t.Errorf("at %d s, the rate is %s, which leads to %d replicas", c.second(), text, got)
+				}
+			}
+		}
+		c.wantCustom("shop/http_requests", "20")
 	})
 }

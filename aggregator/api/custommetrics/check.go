@@ -37,13 +37,18 @@ func (r *request) checkWorkloads(ctx context.Context, found *reading) error {
 	} else if r.selected == nil && needsNewPods(found, all) {
 		r.addUnscrapedSuppliers(found, all)
 	}
+	selected := r.withoutUnselected(all)
 	if r.selected == nil && found.window == 0 {
 		r.addMissingReplicas(found)
+		if err := r.addLoadingReplicas(ctx, found, selected); err != nil {
+			return err
+		}
 	}
 	var young []target
-	for _, t := range r.withoutUnselected(all) {
+	for _, t := range selected {
 		switch {
 		case !found.isLocal && !r.isInService(t, found):
+			found.hasFormerTargets = found.hasFormerTargets || t.inWindow > 0
 		case !t.isUp:
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "is down"))
 		case t.beganDown:

@@ -32,12 +32,14 @@ type target struct {
 	// age is the time since the target first responded, if that is short. scrapes counts those since then.
 	age     time.Duration
 	scrapes int
-	// interval is 0 before the second scrape.
+	// interval is 0 if it is unknown.
 	interval time.Duration
 	// inWindow counts the scrapes that have succeeded within the window.
 	inWindow int
 	// hasOlderTarget is set if a target of its workload was scraped before the window, and has responded in it until a newer one began.
 	hasOlderTarget bool
+	// hasEndedTarget is set if a target of its workload has ended within the window.
+	hasEndedTarget bool
 }
 
 // readTargets returns the matching targets, which may be in any namespace. window is 0 for a gauge.
@@ -50,6 +52,7 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	defer result.Close()
 	ago := func(d time.Duration) int64 { return r.time.Add(-d).UnixMilli() }
 	olderUntil := map[routing.Workload]int64{} // in Unix milliseconds
+	hasEndedTarget := map[routing.Workload]bool{}
 	for _, series := range result.Value.(engine.Matrix) {
 		ups := scrapes(series.Floats).withoutStart(ago(length))
 		workload := routing.WorkloadOf(series.Metric)
@@ -61,15 +64,15 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 			continue
 		}
 		last := ups[len(ups)-1]
-		if hasEnded := len(ups) > 1 && ups.next() < ago(targets.MaxTimeout); hasEnded {
+		interval := r.intervalOf(series.Metric, ups)
+		if hasEnded := interval > 0 && last.T < ago(interval+targets.MaxTimeout); hasEnded {
+			hasEndedTarget[workload] = hasEndedTarget[workload] || last.T > ago(window)
 			continue
 		}
 		t := target{Workload: workload, pod: series.Metric.Get(model.PodLabel), labels: series.Metric, isUp: hasSucceeded(last)}
 		t.age = r.time.Sub(time.UnixMilli(ups[0].T))
 		t.scrapes = len(ups)
-		if len(ups) > 1 {
-			t.interval = time.Duration(ups.interval()) * time.Millisecond
-		}
+		t.interval = interval
 		t.wasUp = slices.ContainsFunc(ups.after(ago(r.Window)), hasSucceeded)
 		if inWindow := ups.after(ago(window)); len(inWindow) > 0 {
 			t.beganDown = !hasSucceeded(inWindow[0])
@@ -83,8 +86,22 @@ func (r *request) readTargets(ctx context.Context, ms model.Matchers, window tim
 	}
 	for i := range all {
 		all[i].hasOlderTarget = isUnbroken[all[i].Workload]
+		all[i].hasEndedTarget = hasEndedTarget[all[i].Workload]
 	}
 	return all, nil
+}
+
+// intervalOf returns the interval of a target, or 0. A new target is scraped at once, so its first scrapes do not show that.
+func (r *request) intervalOf(target labels.Labels, all scrapes) time.Duration {
+	for _, t := range r.Discovery.TargetsOf(target.Get(model.NamespaceLabel), target.Get(model.PodLabel)) {
+		if targets.InstanceOf(t.Labels) == targets.InstanceOf(target) {
+			return t.Interval
+		}
+	}
+	if len(all) < 2 {
+		return 0
+	}
+	return time.Duration(all.interval()) * time.Millisecond
 }
 
 // ofCurrentPod removes the scrapes of an earlier pod with the same name, as in a StatefulSet.

@@ -49,6 +49,8 @@ type reading struct {
 	hadNaN  map[string]bool
 	gaps    []gap
 	targets []target
+	// hasFormerTargets is set if a target has left the service within the window, as in a rollout.
+	hasFormerTargets bool
 }
 
 // read returns the reading of the first candidate that the objects have or lack, or else the reading of the first candidate.

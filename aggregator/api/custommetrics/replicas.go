@@ -1,11 +1,16 @@
 package custommetrics
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -27,6 +32,41 @@ func (r *request) addMissingReplicas(found *reading) {
 			found.gaps = append(found.gaps, gap{pod: pod, why: fmt.Sprintf("the pod %s of the StatefulSet %s does not run", pod, set.Name)})
 		}
 	}
+}
+
+// addLoadingReplicas adds a gap for each unready pod of a StatefulSet that has no series yet, as while a broker loads its queues.
+// It checks the first few.
+func (r *request) addLoadingReplicas(ctx context.Context, found *reading, scraped []target) error {
+	const maxChecked = 8
+	suppliers := r.knownSuppliers(found)
+	unready := slices.DeleteFunc(slices.Clone(scraped), func(t target) bool {
+		pod, runs := r.Pods.Get(t.Namespace, t.pod)
+		return !runs || !t.isUp || pod.Ready || !holdsState(pod, found) || !suppliers.has(t.Workload)
+	})
+	for _, t := range unready[:min(len(unready), maxChecked)] {
+		hasSeries, err := r.hasInputs(ctx, found, model.Matchers{model.Equal(instanceLabel, t.labels.Get(instanceLabel))})
+		if err != nil {
+			return err
+		}
+		if !hasSeries {
+			found.gaps = append(found.gaps, r.gapOfTarget(t, "has no such series, and its pod is not ready"))
+		}
+	}
+	return nil
+}
+
+// hasInputs reports whether any input of a reading has a series that also satisfies some matchers.
+func (r *request) hasInputs(ctx context.Context, found *reading, ms model.Matchers) (bool, error) {
+	var terms []string
+	for _, input := range found.inputs {
+		terms = append(terms, "group("+input.With(ms...).Selector("")+")")
+	}
+	result, err := r.instant(query.Within(ctx, r.namespace), strings.Join(terms, " or "))
+	if err != nil {
+		return false, err
+	}
+	defer result.Close()
+	return len(result.Value.(engine.Vector)) > 0, nil
 }
 
 // missingReplica returns the first selected pod that a StatefulSet should have, and that is absent, pending or terminating.

@@ -20,6 +20,7 @@ func (r *request) correctYoungTargets(ctx context.Context, found *reading, young
 		minAge = found.window * 3 / 4
 	}
 	var pods []string
+	var uncorrected *target
 	for _, t := range young {
 		// In a sum, the rates of the earlier pods nearly make up for it. A shorter window would let bursts through.
 		needsCorrection := found.isLocal || !t.hasOlderTarget || (found.isAdditive && r.isStateful(t))
@@ -29,11 +30,42 @@ func (r *request) correctYoungTargets(ctx context.Context, found *reading, young
 		case t.scrapes < 2 && (needsCorrection || found.isAdditive):
 			found.gaps = append(found.gaps, r.gapOfTarget(t, "awaits its second scrape"))
 		}
-		if needsCorrection && !isRecorded {
+		switch {
+		case isRecorded:
+		case needsCorrection:
 			pods = append(pods, t.pod)
+		case found.isAdditive && (found.hasFormerTargets || t.hasEndedTarget):
+			uncorrected = &t
 		}
 	}
+	if len(pods) == 0 && uncorrected != nil && len(found.gaps) == 0 {
+		return r.checkDip(ctx, found, *uncorrected)
+	}
 	return r.raiseRates(ctx, found, pods)
+}
+
+// maxDip is half of the controller's usual tolerance.
+const maxDip = 0.05
+
+// checkDip adds a gap if a sum with a young target is well below the rate of the last two scrapes. In a rollout, it lacks the
+// last requests of each old pod.
+func (r *request) checkDip(ctx context.Context, found *reading, young target) error {
+	latest, err := r.latestRates(ctx, found)
+	for object, rate := range latest {
+		if found.sums[object] < rate*(1-maxDip) {
+			found.gaps = append(found.gaps, r.gapOfTarget(young, "is too new to fill the window"))
+			break
+		}
+	}
+	return err
+}
+
+// latestRates returns the sums of the rates between the last two scrapes, and adds their gaps.
+func (r *request) latestRates(ctx context.Context, found *reading) (map[string]float64, error) {
+	series := r.matchersFor(found.candidate).Selector("")
+	latest, gaps, err := r.sum(ctx, found, fmt.Sprintf("irate(%s[%v]) and %[1]s", series, prommodel.Duration(found.rateWindow)))
+	found.gaps = append(found.gaps, gaps...)
+	return latest, err
 }
 
 // isStateful reports whether a target belongs to a StatefulSet, whose pods end before their successors begin.
@@ -69,12 +101,10 @@ func (r *request) raiseRates(ctx context.Context, found *reading, pods []string)
 	if len(pods) == 0 {
 		return nil
 	}
-	series := r.matchersFor(found.candidate).Selector("")
-	latest, gaps, err := r.sum(ctx, found, fmt.Sprintf("irate(%s[%v]) and %[1]s", series, prommodel.Duration(found.rateWindow)))
+	latest, err := r.latestRates(ctx, found)
 	if err != nil {
 		return err
 	}
-	found.gaps = append(found.gaps, gaps...)
 	raise := func(object string) {
 		if sum, ok := latest[object]; ok {
 			found.sums[object] = max(found.sums[object], sum)

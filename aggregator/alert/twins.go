@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // The values of [Config.Twins] name the side of a [rule.Twin] that is evaluated.
@@ -23,9 +24,13 @@ type replacement struct {
 	rules []*scheduled
 }
 
-// viable reports whether the rules exist, and none is known to fail or to lack a metric.
+// viable reports whether the rules exist, and none is known to fail or to lack a metric. A rule that needs a scraped
+// kube-state-metrics replaces nothing, because it falls silent with that target.
 func (r replacement) viable() bool {
-	return len(r.rules) > 0 && !r.has(Failing) && !r.has(Unavailable)
+	needsStateMetrics := func(twin *scheduled) bool {
+		return twin.needs != nil && slices.ContainsFunc(twin.needs.scrapable, kubemetrics.IsOmitted)
+	}
+	return len(r.rules) > 0 && !r.has(Failing) && !r.has(Unavailable) && !slices.ContainsFunc(r.rules, needsStateMetrics)
 }
 
 func (r replacement) has(health Health) bool {

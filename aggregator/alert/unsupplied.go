@@ -79,12 +79,12 @@ func (n *needs) unsupplied(scraped promql.Scraped, namespace string) map[string]
 		return reasons
 	}
 	for _, ms := range n.stored {
-		switch {
+		switch name := ms.Required(model.NameLabel); {
 		case n.needsNative(scraped, ms, namespace):
 			reasons[ms.Selector("")] = promql.WhyNative
 		case promql.NeedsExporter(scraped, ms) && !n.absence: // A rule about absent series works without the metric.
 			reasons[ms.Selector("")] = promql.WhyNoExporter
-		case slices.Contains(n.scrapable, ms.Required(model.NameLabel)):
+		case slices.Contains(n.scrapable, name), catalog.HasFamily(name) && !n.absence:
 			reasons[ms.Selector("")] = promql.WhyUnsupplied(scraped, ms, visibleTo(namespace))
 		}
 	}

@@ -29,6 +29,12 @@ const (
 // an ordinary target may supply them. isVisible reports whether the reader may know the jobs of a namespace. scraped may be nil.
 func WhyUnsupplied(scraped Scraped, ms model.Matchers, isVisible func(namespace string) bool) string {
 	name := ms.Required(model.NameLabel)
+	if catalog.HasFamily(name) {
+		return whyNoMachines(scraped, ms)
+	}
+	if successor := kubemetrics.SuccessorOf(name); successor != "" {
+		return "version 2 of kube-state-metrics has removed it; use " + successor + " with the label resource"
+	}
 	isScraped := scraped != nil && scraped.Has("", name)
 	hasOwnJob := name != "" && !catalog.MayBeScraped(ms)
 	if hasOwnJob && isScraped {
@@ -49,6 +55,19 @@ func WhyUnsupplied(scraped Scraped, ms model.Matchers, isVisible func(namespace 
 		return "this job has only the metrics that Rollcall collects itself; select the job of a target that serves this one"
 	}
 	return ""
+}
+
+// whyNoMachines is like [WhyUnsupplied] for one of Rollcall's own metrics, which machines outside the cluster may have too.
+func whyNoMachines(scraped Scraped, ms model.Matchers) string {
+	name := ms.Required(model.NameLabel)
+	job := ms.Required(targets.JobLabel)
+	if job == "" || !targets.IsExporterMetric(name) || !catalog.MayBeScraped(ms) {
+		return ""
+	}
+	if scraped != nil && slices.Contains(visibleJobs(scraped, name, func(string) bool { return true }), job) {
+		return ""
+	}
+	return "no target has served it with this job, and the cluster's nodes have the job " + targets.NodeExporter
 }
 
 func visibleJobs(scraped Scraped, metric string, isVisible func(namespace string) bool) (all []string) {
@@ -73,8 +92,8 @@ func (s *Session) ExplainEmpty(ctx context.Context, text string, r *Result) erro
 		name := ms.Required(model.NameLabel)
 		isOfKubelet := strings.HasPrefix(name, "container_") || strings.HasPrefix(name, "kubelet_")
 		switch {
-		case catalog.HasFamily(name): // Machines may have it too.
-			return ""
+		case catalog.HasFamily(name):
+			return whyNoMachines(e.cfg.Scraped, ms)
 		case NeedsExporter(e.cfg.Scraped, ms):
 			return WhyNoExporter
 		case (isOfKubelet || strings.HasPrefix(name, "kube_hpa_")) && !e.isScraped(name):

@@ -19,15 +19,19 @@ func TestRulesAndQueriesNameWhatNothingSupplies(t *testing.T) {
 			"ContainerCrashLooping": "ok inactive",
 			"Probes":                "err inactive: /metrics/probes",
 			"OtherJob":              "err inactive: Rollcall scrapes the metric with the job shop/web",
+			"NodeJob":               "err inactive: nodes have the job node-exporter",
 			"Gauge":                 "err inactive: no target has reported it",
 			"Counter":               "ok inactive: a counter may appear only with its first event",
 			"Alternative":           "ok inactive: no target has reported queue_length",
 		})
 		for text, why := range map[string]string{
 			`sum(container_memory_working_set_bytes{name!=""})`: "this metric has no label name",
-			`kube_ingress_info`:                  "scrape a kube-state-metrics",
-			`node_hwmon_temp_celsius`:            "scrape node_exporter",
-			`http_requests_total{job="kubelet"}`: "with the job shop/web",
+			`node_load1{job="node"}`:                            "nodes have the job node-exporter",
+			`container_memory_rss{job="cadvisor"}`:              "has the job kubelet",
+			`kube_node_status_allocatable_cpu_cores`:            "use kube_node_status_allocatable with the label resource",
+			`kube_ingress_info`:                                 "scrape a kube-state-metrics",
+			`node_hwmon_temp_celsius`:                           "scrape node_exporter",
+			`http_requests_total{job="kubelet"}`:                "with the job shop/web",
 		} {
 			c.wantResponse(http.StatusOK, why, instantPath, "query", text)
 			c.wantResponse(http.StatusServiceUnavailable, why, strictInstantPath, "query", text)
@@ -47,13 +51,14 @@ func TestRulesAndQueriesNameWhatNothingSupplies(t *testing.T) {
 		c.wait(4 * time.Minute)
 		c.wantValue(`count(kube_pod_info{pod="web-0"})`, c.second()-30, "1")
 		c.wantResponse(http.StatusOK, "kube-state-metrics has not reported it", instantPath, "query", "kube_service_info")
-		c.wantRules(map[string]string{"KubePodCrashLooping": "ok firing", "Gauge": "ok firing"})
+		c.wantRules(map[string]string{"KubePodCrashLooping": "ok firing", "ContainerCrashLooping": "ok inactive", "Gauge": "ok firing"})
 	}, func(c *churn) {
 		c.monitor(trustedNamespace, "states", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true}]}`)
 		c.addRules(trustedNamespace, ruleGroup{Name: "platform", Rules: []ruleSpec{
 			{Alert: "KubePodCrashLooping", Expr: joined},
 			{Alert: "Probes", Expr: `rate(prober_probe_total{result="failed"}[5m]) > 0`},
 			{Alert: "OtherJob", Expr: `http_requests_total{job="kubelet"} > 0`},
+			{Alert: "NodeJob", Expr: `node_load1{job="node"} > 0`},
 			{Alert: "Gauge", Expr: `queue_length > 0`},
 			{Alert: "Counter", Expr: `rate(errors_total[5m]) > 0`},
 			{Alert: "Alternative", Expr: `queue_length > 0 or kube_pod_info > 1`},

@@ -70,7 +70,7 @@ func (p *planner) withoutMaxima(sum, maxima *parser.AggregateExpr, at seriesset.
 	}
 	// The label keeps "or" from dropping a series.
 	marked := &parser.Call{Func: parser.Functions["label_replace"], Args: parser.Expressions{ofGenerated}}
-	for _, argument := range []string{"rollcall_part", "generated", "", ""} {
+	for _, argument := range []string{"planned_part", "generated", "", ""} {
 		marked.Args = append(marked.Args, &parser.StringLiteral{Val: argument})
 	}
 	ofOthers := withOperand(maxima, withMatchers(x, model.Not(isGenerated)))

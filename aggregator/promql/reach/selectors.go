@@ -150,7 +150,7 @@ func (c *checker) metrics(ctx context.Context, v *parser.VectorSelector) outcome
 	needsContainerID := len(found.Supplied) == 0 && !ms.Match(idLabel, "") && ms.Match(idLabel, "/kubepods/pod")
 	switch {
 	case found.Count() == 0 && resolve(ctx, target).Count() == 0:
-		c.add(Lack{Name: describe(v, target...), Why: WhyNoJob})
+		c.add(Lack{Name: describe(v, target...), Why: WhyNoJob + hintAtJob(ctx, ms)})
 		return misleading // Like an unknown metric, an unknown job stops a rule in any position.
 	case found.Count() == 0:
 		m := firstImpossible(ctx, ms)
@@ -172,6 +172,18 @@ func (c *checker) metrics(ctx context.Context, v *parser.VectorSelector) outcome
 		c.addIdleFilters(v)
 	}
 	return varying
+}
+
+// hintAtJob returns a clause with the job of a selector's metric, if it has only one.
+func hintAtJob(ctx context.Context, ms model.Matchers) string {
+	name := ms.Only(model.NameLabel)
+	jobs := slices.DeleteFunc([]string{"kubelet", targets.NodeExporter, "kube-state-metrics"}, func(job string) bool {
+		return resolve(ctx, name.With(model.Equal(targets.JobLabel, job))).Count() == 0
+	})
+	if len(jobs) != 1 || ms.Match(targets.JobLabel, jobs[0]) {
+		return ""
+	}
+	return "; the metric has the job " + jobs[0]
 }
 
 func (c *checker) isServed(ms model.Matchers) bool {

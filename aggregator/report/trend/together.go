@@ -13,7 +13,7 @@ import (
 )
 
 // indexLabel holds the index of the query to which a series of a combined query belongs.
-const indexLabel = "rollcall_query"
+const indexLabel = "query_index"
 
 // ValuesOfEach is like [Reader.Values] for several queries, whose aggregations share one request to each node. The keys of
 // the result are the indexes of the queries.

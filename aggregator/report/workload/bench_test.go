@@ -38,7 +38,7 @@ func BenchmarkSelect(b *testing.B) {
 		}
 	}
 	f := podlog.Filter("", twoHours.From, twoHours.To)
-	if _, err := r.Fleet.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period, Packed: true}}, 0, func(_ string, record []byte) error {
+	if _, err := r.States(b.Context(), states.Query{Filter: f, Workloads: &workload.Usage{Period: f.Period, Packed: true}}, 0, func(_ string, record []byte) error {
 		r.records = append(r.records, bytes.Clone(record))
 		return nil
 	}); err != nil {

@@ -22,3 +22,13 @@ func IsOmitted(metric string) bool {
 		"validatingadmissionpolicybinding", "validatingwebhookconfiguration", "volumeattachment",
 	}, kind)
 }
+
+// SuccessorOf returns the family that has replaced a metric of one resource in version 2 of kube-state-metrics, or "".
+func SuccessorOf(metric string) string {
+	for _, resource := range []string{"_cpu_cores", "_memory_bytes", "_pods"} {
+		if family, ok := strings.CutSuffix(metric, resource); ok && Lookup(family) != nil && Lookup(metric) == nil {
+			return family
+		}
+	}
+	return ""
+}

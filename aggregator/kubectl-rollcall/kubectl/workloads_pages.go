@@ -11,7 +11,7 @@ import (
 )
 
 // getWorkloads returns all workloads below a path. It reads pages only if the aggregator requires that, because each page
-// reads all nodes, and older aggregators have none. The coverage is that of the first incomplete page, if there is one.
+// reads all nodes, and older aggregators have none. The coverage comes from the first incomplete page, if there is one.
 func getWorkloads(ctx context.Context, c *client.Client, path string, q url.Values) (*client.Response, error) {
 	all, err := c.Get(ctx, path, q)
 	if !client.IsInvalid(err, "limit") {

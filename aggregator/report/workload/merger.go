@@ -60,7 +60,7 @@ func (m *merger) add(node string, r *workload.Record) (grown int) {
 	return grown + mergeInto(g.revisions, r.Revision, r)
 }
 
-// mergeInto merges a record with that of a key, and returns the memory that this took, in bytes.
+// mergeInto merges a record with a key's record, and returns the memory that this took, in bytes.
 func mergeInto[K comparable](all map[K]*workload.Record, key K, r *workload.Record) int {
 	into := all[key]
 	if into == nil {

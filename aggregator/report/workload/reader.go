@@ -97,7 +97,7 @@ func (r *reader) finishPass(ctx context.Context, p *pass, covered *coverage.Cove
 	return nil
 }
 
-// throttledIn returns the throttled containers of a namespace. Its first call reads those of the whole request.
+// throttledIn returns the throttled containers of a namespace. Its first call reads all namespaces of the request.
 func (r *reader) throttledIn(ctx context.Context, namespace string) []problems.Throttling {
 	if r.throttled == nil {
 		r.throttled = readThrottling(ctx, r.source.Throttling, r.Namespace, r.op.Period, time.Until(r.deadline))

@@ -19,7 +19,7 @@ const (
 	// surveyMargin is the time that a survey reads before its period. A series may be missed for that long after its last sample.
 	surveyMargin = 15 * 60
 	// maxSurveyBytes limits the memory of a survey. Any further node counts as one with all series. maxNodeBytes keeps
-	// one node, such as that of a federation, from using that room.
+	// one node, such as one that scrapes a federation, from using that room.
 	maxSurveyBytes, maxNodeBytes = 24 << 20, 256 << 10
 	// originBytes is the memory of an origin without its texts, and placeBytes the memory of each of its nodes.
 	originBytes, placeBytes = 128, 24

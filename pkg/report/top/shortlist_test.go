@@ -112,7 +112,7 @@ func TestAlsoHasTheItemsOfOtherRankings(t *testing.T) {
 	}
 }
 
-// A node fails after it has sent its synopses. The items must be those of the other nodes.
+// A node fails after it has sent its synopses. The items must come from the other nodes.
 func TestNodeFailsBetweenTheRuns(t *testing.T) {
 	const slots = 600
 	for seed := range uint64(8) {

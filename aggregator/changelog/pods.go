@@ -22,6 +22,9 @@ func (r *Recorder) index(e *entry) {
 		r.pods[e.Name] = e
 	}
 	e.uneventful = !isEventful(&e.History)
+	if !e.uneventful {
+		r.noteKills(e)
+	}
 	isHealthy := len(e.Versions) == 1 && e.Versions[0].Object.IsHealthyPod()
 	e.log.setUnhealthy(e, !isHealthy)
 }

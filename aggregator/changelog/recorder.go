@@ -45,7 +45,9 @@ type Recorder struct {
 	nodes map[string]*log
 	names []string // the keys of nodes, sorted
 	// pods has, by name, the first of the pods with that name in the logs of nodes.
-	pods   map[string]*entry
+	pods map[string]*entry
+	// kills has the last time at which a pod on each node has shown an OOM kill.
+	kills  map[string]int64
 	quotas quotas
 	bytes  int // of all logs but that of alerts
 	budget int // limits bytes
@@ -70,6 +72,7 @@ func New(cfg Config) *Recorder {
 	cfg.Linger = max(cfg.Linger, minLinger)
 	cfg.Namespaces = slices.Sorted(slices.Values(cfg.Namespaces))
 	r := &Recorder{cfg: cfg, budget: cfg.MaxBudget, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, pods: map[string]*entry{}, quotas: quotas{}}
+	r.kills = map[string]int64{}
 	r.watchOf(state.KindPod)
 	r.watchOf(state.KindNode)
 	return r

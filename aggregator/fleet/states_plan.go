@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -32,6 +33,8 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 	narrow := r.excludesNamespaces()
 	memory := r.newMemoryReader()
 	elapsed := period.Of(r.elapsed)
+	// The watch has seen all kills of that time.
+	needsOnlyKills := r.selectsOnlyKills() && r.fleet.hasPodLocationsSince(r.elapsed.From)
 	candidates := map[string]int64{} // the nodes that the pod locations may rule out
 	for _, node := range r.candidates() {
 		if err := ctx.Err(); err != nil {
@@ -41,7 +44,8 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 			continue
 		}
 		log := memory.read(node)
-		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) {
+		isIrrelevant := needsOnlyKills && !r.recorder.MayHaveSeenKill(node, r.elapsed.From)
+		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) && !isIrrelevant {
 			remote = append(remote, statesPeriod{NodePeriod: NodePeriod{Node: node, From: r.query.From, To: r.query.To - 1}})
 			if narrow && !memory.selects(node, &log) {
 				candidates[node] = r.elapsed.From
@@ -59,6 +63,11 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 	ruledOut := r.ruleOut(candidates)
 	remote = slices.DeleteFunc(remote, func(t statesPeriod) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
+}
+
+// selectsOnlyKills reports whether the query is for the events of OOM kills, as for each list of problems.
+func (r *statesRun) selectsOnlyKills() bool {
+	return r.query.Events != nil && slices.Equal(r.query.Events.Types, []events.Type{events.OOMKill})
 }
 
 // planSamples returns the nodes whose samples the operation needs.

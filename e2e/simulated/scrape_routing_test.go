@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	core "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 )
 
@@ -105,7 +108,7 @@ func TestViewsGoOnlyToTheirNodes(t *testing.T) {
 		old := c.release(1, "bbbbbbbb", requests, nil, "node-1")
 		c.wait(10 * time.Minute)
 		c.release(2, "cccccccc", requests, old, "node-2")
-		check := func() {
+		check := func(isNew bool) {
 			t.Helper()
 			for _, window := range []int64{3600, 24 * 3600} {
 				for view, paths := range c.viewRequests(window) {
@@ -113,20 +116,37 @@ func TestViewsGoOnlyToTheirNodes(t *testing.T) {
 				}
 			}
 			c.wantRouted(`count(last_over_time(http_requests_total{namespace="shop", pod=~"web-.+"}[1d]))`, 2, "node-1 node-2")
-			c.wantRouted(`count(last_over_time(kube_pod_info{namespace="shop"}[1d]))`, 3, "node-1 node-2 node-3")
+			c.wantRouted(`count(last_over_time(kube_pod_info{namespace="shop", pod!="cart-1"}[1d]))`, 3, "node-1 node-2 node-3")
 			workloads := c.requestsDuring(func() { c.wantResponse(http.StatusOK, `"perSecond"`, "/api/v1/health", "q", "web") })
-			// Its order depends on the OOM kills of the last hour, which only the first view's cache or all nodes have.
-			maps.DeleteFunc(workloads, func(_ string, paths []string) bool { return slices.Equal(paths, []string{states.QueryPath}) })
-			delete(workloads, "node-1") // The survey does not show when the workload has left it.
+			if isNew {
+				// The table's order depends on the OOM kills before the start. The survey does not show when the workload left node-1.
+				maps.DeleteFunc(workloads, func(_ string, paths []string) bool { return slices.Equal(paths, []string{states.QueryPath}) })
+				delete(workloads, "node-1")
+			}
 			if got := slices.Sorted(maps.Keys(workloads)); !slices.Equal(got, []string{"node-2"}) {
 				t.Errorf("at %d s, the table of workloads has queried %q", c.second(), got)
 			}
 		}
-		c.wait(20 * time.Minute)
-		check()
+		c.wait(55 * time.Minute)
+		check(false)
+
+		c.log("a pod is killed, and deleted")
+		killed := c.deploy("node-3", "shop", "cart-1")
+		c.edit(killed.pod, func(p *core.Pod) {
+			kill := &core.ContainerStateTerminated{Reason: "OOMKilled", ExitCode: 137, FinishedAt: metav1.Now()}
+			p.Status.ContainerStatuses = []core.ContainerStatus{{Name: "app", RestartCount: 1, LastTerminationState: core.ContainerState{Terminated: kill}}}
+		})
+		c.wait(time.Minute)
+		c.undeploy(killed)
+		c.wait(6 * time.Minute)
+		kills := c.requestsDuring(func() { c.wantResponse(http.StatusOK, "cart-1", "/api/v1/event", "type", "oom_kill", "window", "1h") })
+		if got := slices.Sorted(maps.Keys(kills)); !slices.Equal(got, []string{"node-3"}) {
+			t.Errorf("the query for kills has gone to %q", got)
+		}
+
 		c.restartAggregators()
 		c.wait(45 * time.Second)
-		check()
+		check(true)
 	}, func(c *churn) {
 		c.large = new(largeness)
 		c.flags = append(c.flags, "--alerts") // Otherwise a request runs the searches for problems.

@@ -19,10 +19,11 @@ func (l *loop) retire(now time.Time) (end time.Time, over bool) {
 	return storableTime(end, now), now.After(stored)
 }
 
-// endAfter returns the end of the series, if the loop scrapes until a time.
+// endAfter returns the end of the series, if the loop scrapes until a time. It precedes the next scrape by a millisecond. At the
+// same time, the marker would hide the next agent's sample in a store of remote write, or make the store reject it.
 func (l *loop) endAfter(until time.Time) time.Time {
 	next := l.scheduledAfter(until, l.settings.Load().interval())
-	return until.Add(min(next.Sub(until), labelled.ScrapedLifetime))
+	return until.Add(min(next.Sub(until), labelled.ScrapedLifetime) - time.Millisecond)
 }
 
 // hasRetired reports whether the scrape at some time is no longer the loop's.

@@ -131,8 +131,10 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
 			Relieved: a.isRelieved, Agents: a.agents, KubePrometheus: cfg.KubePrometheusLabels,
-			Sources: names, Series: a.Series().Reader(cfg.Node),
+			Sources: names, Series: a.Series().Reader(cfg.Node), Namespaces: cfg.Namespaces,
+			Changes: a.holder.Changes(), Stored: remotewrite.StoredHistory{Chunks: a.holder.History().Chunks, Oldest: a.holder.Oldest},
 		}, a.ring, log, a.reg)
+		a.holder.SetRemoteWrite(a.remote.Exchange)
 	}
 	return a, nil
 }

@@ -190,6 +190,9 @@ func (c *Config) complete(version string) {
 	if c.Scrape.Enabled {
 		c.Roster.Capabilities |= roster.CanScrapeRemote
 	}
+	if c.RemoteWrite.Enabled() {
+		c.Roster.Capabilities |= roster.CanReportRemoteWrite
+	}
 	if _, port, err := net.SplitHostPort(c.PeerListen); err == nil {
 		n, _ := strconv.ParseUint(port, 10, 16)
 		c.Roster.PeerPort = uint16(n)

@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -77,7 +78,8 @@ type Holder struct {
 	changes        *changelog.Store
 	series         *series.Store
 	cluster        *clusterlog.Store
-	scraper        Scraper // nil if the agent does not scrape
+	scraper        Scraper                                    // nil if the agent does not scrape
+	remoteWrite    func(delegation.Request) delegation.Report // nil if remote write is off
 
 	// transfers and follows have an element for each running transfer and each followed node.
 	transfers, follows chan struct{}
@@ -156,6 +158,11 @@ func (h *Holder) Changes() *changelog.Store { return h.changes }
 // Series returns the labelled series of the agent's own node and of its copies.
 func (h *Holder) Series() *series.Store { return h.series }
 
+// SetRemoteWrite makes the peer API report on remote write. It must be called before [Holder.Handler].
+func (h *Holder) SetRemoteWrite(exchange func(delegation.Request) delegation.Report) {
+	h.remoteWrite = exchange
+}
+
 // Handler returns the peer API, which must be served with [identity.Source.MemberConfig]. debug
 // serves the debug pages. Handler registers metrics, so it can be called only once.
 func (h *Holder) Handler(debug http.Handler) http.Handler {
@@ -175,12 +182,13 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 	}
 	forAggregators.Handle("/", peer.Handler(peer.Config{
 		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, KubeletFailure: h.cfg.KubeletFailure, ReportGaps: true,
-		Periods: own.Periods,
-		Copy:    func(node string) (peer.Copy, bool) { return h.store.History(node) },
-		Changes: h.changes,
-		Series:  h.series.Reader,
-		Report:  h.Report,
-		Confirm: confirm,
+		Periods:     own.Periods,
+		Copy:        func(node string) (peer.Copy, bool) { return h.store.History(node) },
+		Changes:     h.changes,
+		Series:      h.series.Reader,
+		Report:      h.Report,
+		Confirm:     confirm,
+		RemoteWrite: h.remoteWrite,
 	}, h.History(), debug, h.log, h.reg))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -11,14 +11,19 @@
 // labelled series is its queue, and already has the stale markers. Followers pause while the summary
 // cannot be sent, and backfill at the minimum speed while it is behind.
 //
-// Scraped and cAdvisor's samples wait for up to two minutes, because a later reading may have older ones. An agent that
-// stops sends them early, and records for each series what it has sent. After a restart it sends the rest.
+// The marks of scraped and cAdvisor's samples stay up to two minutes behind, because a later reading may have older samples.
+// Each batch also has the samples up to the present, and the feed records for each series what it has sent.
+//
+// The aggregator that exports may assign two jobs, each with a follower: the states of the node's pods, and the recording rules
+// of its containers. See package delegation.
 //
 //	sender.go   constructing the senders
 //	source.go   the feed of a source of labelled series
 //	scraped.go  the feed of scraped series
-//	lagging.go  the flush of these feeds
-//	early.go    the record of what a flush has sent
+//	lagging.go  the samples after the marks of these feeds
+//	early.go    the record of which of those were sent
+//	exchange.go the report to aggregators, and their assignments
+//	job.go      the feed of a job, with states.go and rules.go
 //	series.go   reading samples from the history, by entity
 //	entity.go   an entity's samples as series of pkg/exposition
 //	samples.go  the samples and stale markers of one series

@@ -23,10 +23,10 @@ func earlyName(source labelled.Source) string { return "remote-write-" + string(
 // lastSent has the time of the newest sample that was sent, in Unix milliseconds, by the stable hash of a series.
 type lastSent map[uint64]int64
 
-// earlySamples records which samples after a source's mark the store has, because a flush has sent them.
+// earlySamples records which samples after a source's mark the store has. The file is written when the sender stops.
 //
 // The mark cannot express that: the node may yet store samples of the same time. Sending all again would not do either,
-// because a store may reject the new samples together with the repeated ones. Without the file, that is what happens.
+// because a store may reject the new samples together with the repeated ones. After a crash, that is what happens.
 type earlySamples struct {
 	store string // see [remotewrite.Mark]
 	file  *markFile
@@ -34,18 +34,23 @@ type earlySamples struct {
 
 	loaded    bool
 	delivered lastSent
-	until     int64                          // the newest time in delivered
-	pending   map[remotewrite.Group]lastSent // by group; nil except during an early batch
+	pending   map[remotewrite.Group]lastSent // of the current attempt
+	unsaved   bool                           // delivered has more than the file
+	// savedUntil is the newest time in the file, or 0 if there is none.
+	savedUntil int64
 }
 
 // prepare must precede the reading of a range that begins at from, in Unix seconds.
 func (e *earlySamples) prepare(from int64) {
 	if !e.loaded {
 		e.loaded = true
+		e.delivered = lastSent{}
 		e.report(e.load())
 	}
-	if len(e.delivered) > 0 && e.until < from*1000 {
-		e.delivered = nil
+	e.pending = map[remotewrite.Group]lastSent{}
+	maps.DeleteFunc(e.delivered, func(_ uint64, last int64) bool { return last < from*1000 })
+	if e.savedUntil != 0 && e.savedUntil < from*1000 {
+		e.savedUntil = 0
 		e.report(e.file.do(func() error { return os.Remove(e.file.path) }))
 	}
 }
@@ -63,51 +68,38 @@ func pointsFrom(points []aggregate.Point, start int64) []aggregate.Point {
 	return points
 }
 
-func (e *earlySamples) begin() { e.pending = map[remotewrite.Group]lastSent{} }
-
-func (e *earlySamples) inBatch() bool { return e.pending != nil }
-
 // note records that a request has a series up to a time, in Unix milliseconds.
 func (e *earlySamples) note(group remotewrite.Group, series uint64, last int64) {
-	if !e.inBatch() {
-		return
-	}
 	if e.pending[group] == nil {
 		e.pending[group] = lastSent{}
 	}
 	e.pending[group][series] = last
 }
 
-// end ends an early batch, and saves what the store has of it.
-func (e *earlySamples) end(delivered func(group remotewrite.Group) bool) {
-	maps.DeleteFunc(e.pending, func(group remotewrite.Group, _ lastSent) bool { return !delivered(group) })
-	for _, group := range e.pending {
-		for series, last := range group {
-			e.add(series, last)
+// confirm ends an attempt, and records what the store has of it.
+func (e *earlySamples) confirm(delivered func(group remotewrite.Group) bool) {
+	for group, series := range e.pending {
+		if delivered(group) {
+			maps.Copy(e.delivered, series)
+			e.unsaved = true
 		}
-	}
-	if len(e.pending) > 0 {
-		e.report(e.save())
 	}
 	e.pending = nil
 }
 
-func (e *earlySamples) add(series uint64, last int64) {
-	if e.delivered == nil {
-		e.delivered = lastSent{}
-	}
-	e.delivered[series] = last
-	e.until = max(e.until, last)
-}
-
 // save writes the store's ID and then the series. A file that is cut short only causes repeats.
-func (e *earlySamples) save() error {
+func (e *earlySamples) save() {
+	if !e.unsaved {
+		return
+	}
+	e.unsaved = false
 	b := []byte(e.store)
 	for series, last := range e.delivered {
 		b = binary.BigEndian.AppendUint64(b, series)
 		b = binary.BigEndian.AppendUint64(b, uint64(last))
+		e.savedUntil = max(e.savedUntil, last)
 	}
-	return e.file.do(func() error { return os.WriteFile(e.file.path, b, 0o600) })
+	e.report(e.file.do(func() error { return os.WriteFile(e.file.path, b, 0o600) }))
 }
 
 func (e *earlySamples) load() error {
@@ -117,7 +109,9 @@ func (e *earlySamples) load() error {
 	}
 	b, isSameStore := bytes.CutPrefix(b, []byte(e.store))
 	for ; isSameStore && len(b) >= earlyEntrySize; b = b[earlyEntrySize:] {
-		e.add(binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:])))
+		last := int64(binary.BigEndian.Uint64(b[8:]))
+		e.delivered[binary.BigEndian.Uint64(b)] = last
+		e.savedUntil = max(e.savedUntil, last)
 	}
 	return nil
 }

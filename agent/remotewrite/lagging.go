@@ -10,14 +10,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
-// Flush sends all stored samples, including the last minutes of scraped and cAdvisor's series, which Run holds back.
+// Flush sends all stored samples, without waiting for the next slot.
 // It sends nothing while the agent is relieved. It returns within a few seconds after ctx is done.
 // Run must have returned, and may be called again afterwards.
 func (s *Sender) Flush(ctx context.Context) error { return s.summary.Flush(ctx) }
 
 // BeginEarly implements [remotewrite.LaggingFeed]. A sample may be dated after its reading.
 func (f *sourceFeed) BeginEarly() (to int64) {
-	f.early.begin()
 	if f.source == labelled.Cadvisor {
 		f.running = runningPodsOf(f.history)
 	}
@@ -25,15 +24,22 @@ func (f *sourceFeed) BeginEarly() (to int64) {
 }
 
 // EndEarly implements [remotewrite.LaggingFeed].
-func (f *sourceFeed) EndEarly(delivered func(group remotewrite.Group) bool) {
-	f.early.end(delivered)
-	f.running = runningPods{}
+func (f *sourceFeed) EndEarly() { f.running = runningPods{} }
+
+// Confirm implements [remotewrite.LaggingFeed].
+func (f *sourceFeed) Confirm(delivered func(group remotewrite.Group) bool) {
+	f.early.confirm(delivered)
 }
 
-// EndEarly also drops the shards of a batch that has failed, because its period is not complete.
-func (f *scrapedFeed) EndEarly(delivered func(group remotewrite.Group) bool) {
-	f.sourceFeed.EndEarly(delivered)
-	f.shards = nil
+// SaveConfirmed implements [remotewrite.LaggingFeed].
+func (f *sourceFeed) SaveConfirmed() { f.early.save() }
+
+// readUntil returns the end of the time to read for a range of the current batch, in Unix seconds.
+func (f *sourceFeed) readUntil(to int64) int64 {
+	if to == f.ahead.From {
+		return f.ahead.To
+	}
+	return to
 }
 
 // runningPods are the pods in the kubelet's newest summary. cAdvisor is read less often, so a stopping agent may
@@ -41,15 +47,38 @@ func (f *scrapedFeed) EndEarly(delivered func(group remotewrite.Group) bool) {
 type runningPods struct {
 	slot int64                 // Unix seconds
 	pods map[model.PodRef]bool // without UIDs
+	// earlier, if not nil, has the only pods whose series may end.
+	earlier map[model.PodRef]bool
+	// silentSince is the time from which a series must have no point, in Unix seconds.
+	silentSince int64
 }
 
 func runningPodsOf(h History) runningPods {
 	slot, scrape, _ := h.Latest()
-	r := runningPods{slot: slot, pods: map[model.PodRef]bool{}}
+	r := runningPods{slot: slot, silentSince: slot, pods: map[model.PodRef]bool{}}
 	for _, g := range scrape.Groups {
 		if g.Pod.Name != "" {
 			r.pods[model.PodRef{Namespace: g.Pod.Namespace, Name: g.Pod.Name}] = true
 		}
+	}
+	return r
+}
+
+// storeLookback is how long stores usually show a series without a stale marker, in seconds.
+const storeLookback = 300
+
+// runningAfterStart is like runningPodsOf, but ends only the series of pods that have left this node while no agent
+// scraped them. The scraper has no record of these series. Other series may describe pods of other nodes.
+func runningAfterStart(ctx context.Context, h History, start int64) runningPods {
+	r := runningPodsOf(h)
+	earlier, err := h.Pods(ctx, model.Query{Pods: true, From: start - storeLookback, To: start})
+	if err != nil || r.slot < start { // The summary's sender reports the error.
+		return runningPods{}
+	}
+	r.silentSince = start
+	r.earlier = map[model.PodRef]bool{}
+	for _, pod := range earlier {
+		r.earlier[model.PodRef{Namespace: pod.Namespace, Name: pod.Name}] = true
 	}
 	return r
 }
@@ -61,12 +90,15 @@ func (r runningPods) hasEnded(s *labelled.Series) bool {
 	if len(r.pods) == 0 || pod.Name == "" || r.pods[pod] {
 		return false
 	}
+	if r.earlier != nil && !r.earlier[pod] {
+		return false
+	}
 	last := s.Points[len(s.Points)-1]
-	return !last.IsStale() && last.T < r.slot*1000
+	return !last.IsStale() && last.T < r.silentSince*1000
 }
 
-// unsentPoints returns the points of a series that are due in a range, in Unix seconds. In an early batch, these include
-// the stale marker of a pod that has gone.
+// unsentPoints returns the points of a series that are due in a range, in Unix seconds. These include
+// the stale marker of a pod that has gone; see [runningPods].
 func (f *sourceFeed) unsentPoints(s *labelled.Series, hash uint64, from, to int64) []aggregate.Point {
 	points := f.early.unsent(hash, pointsFrom(s.Points, from*1000))
 	isMarked := f.early.delivered[hash] > s.Points[len(s.Points)-1].T

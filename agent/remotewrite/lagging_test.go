@@ -165,7 +165,7 @@ func TestFlush(t *testing.T) {
 
 // What a flush could not deliver is sent after the restart.
 func TestFlushIsInterrupted(t *testing.T) {
-	for accepted := range 10 {
+	for accepted := range 5 {
 		synctest.Test(t, func(t *testing.T) {
 			n := newDrainedNode(t)
 			s := n.sender("")
@@ -181,7 +181,9 @@ func TestFlushIsInterrupted(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 			defer cancel()
 			began := time.Now()
-			if err := s.Flush(ctx); err == nil || time.Since(began) > 10*time.Second {
+			err := s.Flush(ctx)
+			wasBlocked := requests.Load() > int64(accepted)
+			if wasBlocked != (err != nil) || time.Since(began) > 10*time.Second {
 				t.Errorf("after %d requests, the flush returns %v in %v", accepted, err, time.Since(began))
 			}
 

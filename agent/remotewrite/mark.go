@@ -10,15 +10,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 )
 
 // markName is the file of the summary's mark, in the ring's directory.
 const markName = "remote-write.json"
 
-// sourceMarkName returns the file of a source's mark.
-func sourceMarkName(source labelled.Source) string { return "remote-write-" + string(source) + ".json" }
+// followerMarkName returns the file of a follower's mark.
+func followerMarkName(name string) string { return "remote-write-" + name + ".json" }
 
 // markSize is the fixed size of the file in bytes, enough for any pod's names. A new mark therefore
 // overwrites the old one in place, and a power loss leaves one of the two without the cost of a
@@ -28,31 +27,44 @@ const markSize = 1024
 // markTimeout limits an access to the mark's file, in case the disk hangs.
 const markTimeout = 2 * time.Second
 
+// savedMarks is the content of a mark's file. Older agents read only the embedded mark.
+type savedMarks struct {
+	remotewrite.Mark
+	Earlier remotewrite.EarlierMarks `json:"earlier,omitzero"`
+}
+
+func (m savedMarks) isEmpty() bool { return m.Sent == 0 && m.Earlier[0].Sent == 0 }
+
 // A markFile is the [remotewrite.Marks] of an agent. Its methods return within markTimeout.
 type markFile struct {
 	path string
 	busy chan struct{} // a lock, held during disk I/O
+	// earlier is used only by Load and Save.
+	earlier remotewrite.EarlierMarks
 }
 
 func newMarkFile(dir, name string) *markFile {
-	return &markFile{filepath.Join(dir, name), make(chan struct{}, 1)}
+	return &markFile{path: filepath.Join(dir, name), busy: make(chan struct{}, 1)}
 }
 
-// Load returns the saved mark of a store, or an empty mark if there is none.
+// Load implements [remotewrite.Marks].
 func (f *markFile) Load(store string) (remotewrite.Mark, error) {
+	saved, err := f.readMarks()
+	f.earlier = saved.Earlier
+	return f.earlier.Switch(saved.Mark, store), err
+}
+
+// readMarks returns no marks if the file is missing or damaged.
+func (f *markFile) readMarks() (savedMarks, error) {
 	b, err := f.read()
-	none := remotewrite.Mark{Store: store}
-	if errors.Is(err, fs.ErrNotExist) {
-		return none, nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return savedMarks{}, fmt.Errorf("read the remote write position: %w", err)
 	}
-	if err != nil {
-		return none, fmt.Errorf("read the remote write position: %w", err)
+	var saved savedMarks
+	if json.Unmarshal(b, &saved) != nil {
+		saved = savedMarks{}
 	}
-	var m remotewrite.Mark
-	if err := json.Unmarshal(b, &m); err != nil || m.Store != store {
-		return none, nil
-	}
-	return m, nil
+	return saved, nil
 }
 
 // read returns the file's content.
@@ -68,8 +80,10 @@ func (f *markFile) read() ([]byte, error) {
 	return b, nil
 }
 
-// Save writes the mark.
-func (f *markFile) Save(m remotewrite.Mark) error {
+// Save implements [remotewrite.Marks].
+func (f *markFile) Save(m remotewrite.Mark) error { return f.writeMarks(savedMarks{m, f.earlier}) }
+
+func (f *markFile) writeMarks(m savedMarks) error {
 	b, _ := json.Marshal(m) // strings and integers cannot fail
 	b = append(b, bytes.Repeat([]byte{' '}, max(markSize-len(b), 0))...)
 	err := f.do(func() error {
@@ -89,8 +103,8 @@ func (f *markFile) Save(m remotewrite.Mark) error {
 // A position is the marks that an agent hands to its successor. Older agents read only the
 // embedded one, which is the summary's.
 type position struct {
-	remotewrite.Mark
-	Sources map[labelled.Source]remotewrite.Mark `json:"sources,omitempty"`
+	savedMarks
+	Followers map[string]savedMarks `json:"sources,omitempty"`
 }
 
 // Mark returns the sender's saved position, for the node's next agent, or "" if it is unknown. s
@@ -99,14 +113,14 @@ func (s *Sender) Mark() string {
 	if s == nil {
 		return ""
 	}
-	m, err := s.file.Load(s.id)
-	if err != nil || m.Sent == 0 {
+	m, err := s.file.readMarks()
+	if err != nil || m.isEmpty() {
 		return ""
 	}
-	p := position{m, map[labelled.Source]remotewrite.Mark{}}
-	for source, follower := range s.followers {
-		if m, err := follower.file.Load(s.id); err == nil && m.Sent != 0 {
-			p.Sources[source] = m
+	p := position{m, map[string]savedMarks{}}
+	for name, follower := range s.followers {
+		if m, err := follower.file.readMarks(); err == nil && !m.isEmpty() {
+			p.Followers[name] = m
 		}
 	}
 	b, _ := json.Marshal(p) // strings and integers cannot fail
@@ -114,7 +128,7 @@ func (s *Sender) Mark() string {
 }
 
 // Resume sets the position at which Run starts to the previous agent's [Sender.Mark]. It must be
-// called before Run. Run ignores the mark of another store. s may be nil.
+// called before Run. s may be nil.
 func (s *Sender) Resume(text string) error {
 	var p position
 	if s == nil || text == "" {
@@ -123,10 +137,10 @@ func (s *Sender) Resume(text string) error {
 	if err := json.Unmarshal([]byte(text), &p); err != nil {
 		return fmt.Errorf("parse the remote write position: %w", err)
 	}
-	err := s.file.Save(p.Mark)
-	for source, m := range p.Sources {
-		if follower := s.followers[source]; follower != nil && err == nil {
-			err = follower.file.Save(m)
+	err := s.file.writeMarks(p.savedMarks)
+	for name, m := range p.Followers {
+		if follower := s.followers[name]; follower != nil && err == nil {
+			err = follower.file.writeMarks(m)
 		}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -21,6 +22,8 @@ const scrapedShards = 64
 // are shards by a hash of the labels. Stored marks name them by their numbers, in two digits.
 type scrapedFeed struct {
 	*sourceFeed
+	// started is when the agent began, in Unix seconds.
+	started int64
 
 	// shards holds the series of the period loaded, from one pass over the store, until the last shard is added.
 	shards [][]scrapedSeries
@@ -37,8 +40,8 @@ type scrapedSeries struct {
 	last    int64 // the time of the newest sample, in Unix milliseconds
 }
 
-func newScrapedFeed(a Agent, external map[string]string, early *earlySamples) *scrapedFeed {
-	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, nil, early)}
+func newScrapedFeed(a Agent, external map[string]string, h History, early *earlySamples) *scrapedFeed {
+	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, h, early), started: time.Now().Unix()}
 	for i := range scrapedShards {
 		// The stored position has the shard as the group's name.
 		f.metrics = append(f.metrics, remotewrite.Group{Name: fmt.Sprintf("%02d", i)})
@@ -55,9 +58,20 @@ func (f *scrapedFeed) First(ctx context.Context, from, to int64) (int64, error) 
 	return max(from, c.Enabled.Bounds().From-f.lag()), err
 }
 
+// Groups also drops the shards of an earlier attempt, which may lack the newest samples.
+func (f *scrapedFeed) Groups(ctx context.Context, from, to int64) ([]remotewrite.Group, error) {
+	groups, err := f.sourceFeed.Groups(ctx, from, to)
+	f.shards = nil
+	f.running = runningPods{}
+	if from <= f.started && f.readUntil(to) >= f.started {
+		f.running = runningAfterStart(ctx, f.history, f.started)
+	}
+	return groups, err
+}
+
 func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group remotewrite.Group, from, to int64) error {
 	var err error
-	if wanted := (period.Period{From: from, To: to + 1}); f.shards == nil || f.loaded != wanted || f.partial {
+	if wanted := (period.Period{From: from, To: f.readUntil(to) + 1}); f.shards == nil || f.loaded != wanted || f.partial {
 		f.shards, err = f.load(ctx, wanted)
 		f.loaded, f.partial = wanted, err != nil
 	}
@@ -78,7 +92,11 @@ func (f *scrapedFeed) Add(ctx context.Context, r *remotewrite.Request, group rem
 // load returns the shards of a period. After an error, they have the series up to it.
 func (f *scrapedFeed) load(ctx context.Context, p period.Period) ([][]scrapedSeries, error) {
 	shards := make([][]scrapedSeries, scrapedShards)
-	for s, err := range f.reader.Select(ctx, p.From*1000, p.To*1000-1, nil) {
+	start := p.From
+	if len(f.running.pods) > 0 { // The last sample of a pod that has gone may have been sent already.
+		start = min(start, f.started-storeLookback)
+	}
+	for s, err := range f.reader.Select(ctx, start*1000, p.To*1000-1, nil) {
 		if err != nil {
 			return shards, err
 		}
@@ -86,7 +104,7 @@ func (f *scrapedFeed) load(ctx context.Context, p period.Period) ([][]scrapedSer
 			continue
 		}
 		hash := labels.StableHash(s.Labels)
-		points := f.early.unsent(hash, s.Points)
+		points := f.unsentPoints(&s, hash, p.From, p.To-1)
 		if len(points) == 0 {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
@@ -30,6 +31,11 @@ type Agent struct {
 	// Sources are the sources that the agent collects, and Series reads their series.
 	Sources []labelled.Source
 	Series  labelled.Reader
+	// Changes has the node's change log, and Stored its whole history. If Changes is nil, the agent accepts no job of the export.
+	Changes ChangeLog
+	Stored  StoredHistory
+	// Namespaces are those that the agent serves, or none for all.
+	Namespaces []string
 	// Relieved reports whether another agent of this node has taken over sending. Nil means never.
 	Relieved func() bool
 	// Agents returns the number of agents that share the backfill rate, or 0 while that is
@@ -51,14 +57,17 @@ type Sender struct {
 	log     *slog.Logger
 
 	summary   *remotewrite.Sender
-	file      *markFile // of summary
-	followers map[labelled.Source]*follower
+	file      *markFile            // of summary
+	followers map[string]*follower // by the name of the source or the job
+
+	assignments *assignments
 }
 
-// A follower sends the labelled series of one source.
+// A follower sends the labelled series of one source, or a job of the export.
 type follower struct {
 	*remotewrite.Sender
 	file *markFile
+	job  *jobFeed // nil for a source
 }
 
 // New returns a Sender, which does nothing until Run. If the settings are invalid, the Sender
@@ -66,7 +75,7 @@ type follower struct {
 func New(cfg remotewrite.Config, a Agent, h History, log *slog.Logger, reg prometheus.Registerer) *Sender {
 	s := &Sender{
 		cfg: &cfg, agent: a, id: cfg.StoreID(a.Node), invalid: cfg.Validate(), log: log,
-		file: newMarkFile(a.Dir, markName), followers: map[labelled.Source]*follower{},
+		file: newMarkFile(a.Dir, markName), followers: map[string]*follower{}, assignments: newAssignments(&cfg, a.Namespaces),
 	}
 	metrics := remotewrite.NewMetrics(reg)
 	s.summary = remotewrite.NewSender(s.cfg, s.complete(remotewrite.Options{
@@ -74,7 +83,11 @@ func New(cfg remotewrite.Config, a Agent, h History, log *slog.Logger, reg prome
 	}))
 	sourceMetrics := newSourceMetrics(reg)
 	for _, source := range s.selectSources() {
-		s.addFollower(source, h, sourceMetrics.of(source, metrics))
+		s.addFollower(string(source), s.newSourceFeed(source, h), sourceMetrics.of(string(source), metrics))
+	}
+	if a.Changes != nil {
+		s.addJob(delegation.PodStates, &podStates{node: a.Node, changes: a.Changes}, sourceMetrics.of(string(delegation.PodStates), metrics))
+		s.addJob(delegation.ContainerRules, newContainerRules(a, h), sourceMetrics.of(string(delegation.ContainerRules), metrics))
 	}
 	s.logSettings()
 	return s
@@ -118,19 +131,29 @@ func (s *Sender) selectSources() (sources []labelled.Source) {
 	return sources
 }
 
-func (s *Sender) addFollower(source labelled.Source, h History, metrics *remotewrite.Metrics) {
-	log := s.log.With("source", source)
-	early := &earlySamples{store: s.id, file: newMarkFile(s.agent.Dir, earlyName(source)), log: log}
-	var feed remotewrite.LaggingFeed = newSourceFeed(source, s.agent, s.cfg.Labels.Values, h, early)
+func (s *Sender) newSourceFeed(source labelled.Source, h History) remotewrite.LaggingFeed {
+	early := &earlySamples{store: s.id, file: newMarkFile(s.agent.Dir, earlyName(source)), log: s.log.With("source", source)}
 	if source == labelled.Scrape {
-		feed = newScrapedFeed(s.agent, s.cfg.Labels.Values, early)
+		return newScrapedFeed(s.agent, s.cfg.Labels.Values, h, early)
 	}
-	file := newMarkFile(s.agent.Dir, sourceMarkName(source))
+	return newSourceFeed(source, s.agent, s.cfg.Labels.Values, h, early)
+}
+
+func (s *Sender) addJob(job delegation.Job, source jobSource, metrics *remotewrite.Metrics) {
+	feed := &jobFeed{job: job, source: source, assignments: s.assignments, external: s.cfg.Labels.Values}
+	f := s.addFollower(string(job), feed, metrics)
+	f.job = feed
+	feed.loadMark = func() (remotewrite.Mark, error) { return f.file.Load(s.id) }
+}
+
+func (s *Sender) addFollower(name string, feed remotewrite.Feed, metrics *remotewrite.Metrics) *follower {
+	file := newMarkFile(s.agent.Dir, followerMarkName(name))
 	offset := (s.agent.offset() + s.agent.Resolution/2) % s.agent.Resolution // apart from the summary's request
 	sender := s.summary.AddFollower(s.complete(remotewrite.Options{
-		Feed: feed, Marks: file, Metrics: metrics, Logger: log, Offset: offset,
+		Feed: feed, Marks: file, Metrics: metrics, Logger: s.log.With("source", name), Offset: offset,
 	}))
-	s.followers[source] = &follower{sender, file}
+	s.followers[name] = &follower{Sender: sender, file: file}
+	return s.followers[name]
 }
 
 // Run sends samples until ctx is done. It then returns within a few seconds, even if the disk or

@@ -151,8 +151,9 @@ func TestUselessMark(t *testing.T) {
 		t.Errorf("at first it has the mark %s", got)
 	}
 	for text, ok := range map[string]bool{"": true, `{"store":"another","sent":1}`: true, "nonsense": false} {
-		if err := s.Resume(text); (err == nil) != ok || s.Mark() != "" {
-			t.Errorf("%q: mark %s, %v", text, s.Mark(), err)
+		err := s.Resume(text)
+		if mark, _ := s.file.Load(s.id); (err == nil) != ok || mark.Sent != 0 {
+			t.Errorf("%q: mark %+v, %v", text, mark, err)
 		}
 	}
 }

@@ -30,9 +30,13 @@ type sourceFeed struct {
 	// crash, the stored readings may end before the mark, which would look like a clock that was set back.
 	since int64
 
+	// newest is the last result of Newest. ahead extends a batch that ends there to the present, and is otherwise zero.
+	newest int64
+	ahead  period.Period
+
 	early   *earlySamples
 	history History
-	running runningPods // during an early batch
+	running runningPods // zero in most batches
 
 	// Buffers for one series.
 	labels  []exposition.Label
@@ -87,7 +91,8 @@ func (f *sourceFeed) Newest(ctx context.Context) (slot int64, ok bool, err error
 		return 0, false, err
 	}
 	f.interval, f.since = max(int64(c.Interval/time.Second), 1), c.Enabled.Bounds().To-1
-	return f.since - f.lag(), true, nil
+	f.newest = f.since - f.lag()
+	return f.newest, true, nil
 }
 
 func (f *sourceFeed) First(ctx context.Context, from, to int64) (int64, error) {
@@ -99,8 +104,12 @@ func (f *sourceFeed) First(ctx context.Context, from, to int64) (int64, error) {
 }
 
 // Groups returns the source's metrics or shards.
-func (f *sourceFeed) Groups(_ context.Context, from, _ int64) ([]remotewrite.Group, error) {
+func (f *sourceFeed) Groups(_ context.Context, from, to int64) ([]remotewrite.Group, error) {
 	f.early.prepare(from)
+	f.ahead = period.Period{}
+	if f.lag() > 0 && to >= f.newest {
+		f.ahead = period.Period{From: to, To: max(to, time.Now().Unix())}
+	}
 	return slices.Clone(f.metrics), nil
 }
 
@@ -109,6 +118,7 @@ func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric rem
 	meta := remotewrite.Metadata{Type: metricType(described.Type), Help: described.Help}
 	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}
 	start := from
+	to = f.readUntil(to)
 	if len(f.running.pods) > 0 { // The last sample of a pod that has gone may have been sent already.
 		start -= labelled.MaxSkew
 	}

@@ -103,16 +103,12 @@ func runSender(t *testing.T, s *Sender) (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-// expected returns the summary's samples, and those of the sources that are due.
+// expected returns the summary's samples, and those of some sources.
 func (n *collectingNode) expected(sources ...labelled.Source) remotewritetest.Points {
 	want := maps.Clone(n.want)
 	for _, s := range n.series.Series {
 		if !slices.Contains(sources, s.Source) {
 			continue
-		}
-		due := int64(math.MaxInt64)
-		if s.Source == labelled.Cadvisor { // up to the interval that was read last
-			due = (n.next - slotSeconds - 15) / 60 * 60 * 1000
 		}
 		all := []string{`cluster="test"`}
 		s.Labels.Range(func(l labels.Label) {
@@ -122,9 +118,7 @@ func (n *collectingNode) expected(sources ...labelled.Source) remotewritetest.Po
 		})
 		slices.Sort(all)
 		for _, p := range s.Points {
-			if p.T < due {
-				want.Set(strings.Join(all, ","), p.T, p.V)
-			}
+			want.Set(strings.Join(all, ","), p.T, p.V)
 		}
 	}
 	return want
@@ -163,7 +157,7 @@ func TestSourcesAreBackfilled(t *testing.T) {
 		if got := staleMarkers(store.Got); got < 7 {
 			t.Errorf("%d stale markers for the pods that ended", got)
 		}
-		if p := s.data().(status); len(p.Problems) > 0 || len(p.Sources) != 3 || p.Sources[labelled.Proc].Written == 0 {
+		if p := s.data().(status); len(p.Problems) > 0 || len(p.Sources) != 3 || p.Sources["proc"].Written == 0 {
 			t.Errorf("status %+v", p)
 		}
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
@@ -33,9 +32,9 @@ func newSourceMetrics(reg prometheus.Registerer) sourceMetrics {
 	return m
 }
 
-// of returns the metrics of a source's follower.
-func (m sourceMetrics) of(source labelled.Source, shared *remotewrite.Metrics) *remotewrite.Metrics {
-	own := prometheus.Labels{"source": string(source)}
+// of returns the metrics of a follower.
+func (m sourceMetrics) of(name string, shared *remotewrite.Metrics) *remotewrite.Metrics {
+	own := prometheus.Labels{"source": name}
 	return shared.WithProgress(m.newest.With(own), m.skipped.MustCurryWith(own))
 }
 
@@ -44,8 +43,8 @@ type status struct {
 	obs.Problems `json:"problems"`
 	URL          string `json:"url"`
 	remotewrite.Progress
-	// Sources has the progress of each source whose series are sent.
-	Sources map[labelled.Source]remotewrite.Progress `json:"sources,omitempty"`
+	// Sources has the progress of each source whose series are sent, and of each job of the export.
+	Sources map[string]remotewrite.Progress `json:"sources,omitempty"`
 }
 
 // logSettings logs problems with the settings.
@@ -80,9 +79,11 @@ func (s *Sender) data() any {
 	if unknown := s.cfg.Unknown(); len(unknown) > 0 {
 		p.Problems = append(p.Problems, fmt.Sprintf("Unknown environment variables are ignored: %s. The agent's --help-all lists the known ones.", strings.Join(unknown, ", ")))
 	}
-	p.Sources = map[labelled.Source]remotewrite.Progress{}
-	for _, source := range slices.Sorted(maps.Keys(s.followers)) {
-		p.Sources[source] = s.followers[source].Report("Sending the series of "+string(source), &p.Problems)
+	p.Sources = map[string]remotewrite.Progress{}
+	for _, name := range slices.Sorted(maps.Keys(s.followers)) {
+		if f := s.followers[name]; f.job == nil || f.job.isClaimed() {
+			p.Sources[name] = f.Report("Sending the series of "+name, &p.Problems)
+		}
 	}
 	return p
 }

@@ -25,6 +25,7 @@ func (w *wiring) wireHealth(context.Context) error {
 	j.Add(lostHistory(w.fleet))
 	j.Add(retentionNeeds(w.forecast))
 	j.Add(w.plane.supply)
+	j.Add(w.senders.Supply)
 	j.Add(func(add func(labels.Labels, float64)) {
 		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(alerts.loadErrors())))
 		if sink != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/delivery"
 	targethistory "github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/senders"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -94,6 +95,7 @@ type wiring struct {
 	fanout    *fanout.Fanout
 	snapshot  *snapshot.Snapshot
 	inventory *inventory.Inventory
+	senders   *senders.Tracker
 	// all is the fleet for requests without authentication, and restricted for requests to the authenticated port.
 	all, restricted *fleet.Scoped
 

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/senders"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -96,6 +97,8 @@ func (w *wiring) wireFleet(context.Context) error {
 		Store: w.kube.Register, Objects: w.kube.Objects, NodesChanged: w.kube.NodesChanged,
 	}, w.log, w.registry)
 	client.AttachPolls(w.inventory.AttachPoll)
+	w.senders = senders.New(w.recorder.Unchanged)
+	client.AttachRemoteWrite(w.senders.Attach)
 	w.run(w.snapshot.Run, w.inventory.Run)
 	w.pages = append(w.pages, w.inventory.Page())
 

@@ -34,7 +34,8 @@ func (w *wiring) wireExport() error {
 	}
 	env := export.Env{
 		Name: cfg.Name, Version: w.version, Resolution: cfg.Resolution,
-		Evaluator: w.evaluator, Fleet: w.all, Nodes: cfg.PromQL.Nodes, Store: w.kube.Export, Ready: w.canQuery,
+		Evaluator: w.evaluator, Fleet: w.all, Namespaces: cfg.Namespaces, Count: w.recorder.Count, Store: w.kube.Export, Ready: w.canQuery,
+		Senders: w.senders, Poll: func(ctx context.Context) { w.snapshot.Current(ctx) },
 	}
 	if w.alerting.manager != nil {
 		env.AlertsUntil = w.alerting.manager.RecordedUntil

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"math"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -127,4 +128,21 @@ func (r *Recorder) nextUpdate(node string) (state.Update, uint64) {
 	l.delivery.changes++
 	l.delivery.sending = receipt{change: l.delivery.changes, until: until, complete: until}
 	return u, l.delivery.changes
+}
+
+// Unchanged returns the time in which a node's pods were watched since the last second that its agent has confirmed. It
+// returns nil if the agent lacks a change.
+func (r *Recorder) Unchanged(node string) period.Set {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := r.nodes[node]
+	if l == nil || l.delivery.behind() {
+		return nil
+	}
+	joint := l.delivery.confirmed.until - 1
+	watched := r.kinds[state.KindPod].watched.Within(untilNow(period.Period{From: joint, To: math.MaxInt64}))
+	if watched.Bounds().From != joint {
+		return nil
+	}
+	return watched
 }

@@ -96,6 +96,21 @@ func (r *Recorder) Nodes() []string {
 	return slices.Clone(r.names)
 }
 
+// Count returns about how many objects of a kind are in memory, in the log of a node. For "", it counts the objects without a node, or all Nodes.
+func (r *Recorder) Count(kind state.Kind, node string) int {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	switch {
+	case kind == state.KindNode:
+		return len(r.nodes)
+	case node == "":
+		return len(r.peek(kind).log.entries)
+	case r.nodes[node] == nil:
+		return 0
+	}
+	return len(r.nodes[node].entries)
+}
+
 // NodeLog returns the part of a node's log that is in memory and that a filter selects. A nil filter
 // selects everything.
 func (r *Recorder) NodeLog(node string, f *state.Filter) state.Log {

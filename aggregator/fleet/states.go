@@ -53,6 +53,18 @@ func (s *Scoped) ParallelStates(ctx context.Context, q states.Query, timeout tim
 	return run.covered, nil
 }
 
+// NodesIn returns the sorted names of the nodes that may have had pods or samples in a period. It ignores the scope.
+func (s *Scoped) NodesIn(ctx context.Context, p period.Period, timeout time.Duration) ([]string, error) {
+	run := statesRun{fleet: s.fleet, recorder: s.fleet.recorder(), elapsed: p}
+	run.query.Filter = state.Filter{Period: p, Kinds: []state.Kind{state.KindPod}}
+	var err error
+	run.known, _, err = s.fleet.topology(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return run.candidates(), nil
+}
+
 // Unrecorded returns the reason why a kind is not watched at all, or nil.
 func (s *Scoped) Unrecorded(kind state.Kind) error { return s.fleet.recorder().Unrecorded(kind) }
 

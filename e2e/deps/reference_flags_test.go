@@ -18,7 +18,7 @@ import (
 )
 
 const flagsIntro = `[Settings](../settings.md) shows how to set a flag. A flag overrides its environment variable.
-The [guide to remote write](../remote-write.md) lists the variables that have no flag.
+The [guide to remote write](../long-history.md#authentication) lists the variables that have no flag.
 
 Every command also takes ` + "`--help`, `--help-all`, `--version`, `--log-level` (debug, info, warn or error) and `--log-format`" + `
 (text or json). The exit code is 1 after a failure, and 2 for an invalid command line.

@@ -8,11 +8,14 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/klauspost/compress/snappy"
 	prommodel "github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -26,7 +29,13 @@ type remoteStore struct {
 	url     string
 	cluster string
 	isReal  bool
-	down    atomic.Bool
+	// fromAgents gives remote write to the agents that start from now on. dirs has the directory of their marks, by their disk.
+	fromAgents bool
+	dirs       map[vfs.FS]string
+
+	down atomic.Bool
+	// lockedOut, if not nil, has the nodes whose agents get the status 403.
+	lockedOut atomic.Pointer[[]string]
 	// rejects makes it respond as a store does to a sample that is too old or repeated, after it has kept the samples.
 	rejects atomic.Bool
 
@@ -35,11 +44,35 @@ type remoteStore struct {
 	samples map[labels.Labels]map[int64]float64
 	// changed lists the series of which a sample was repeated with another value.
 	changed []labels.Labels
+	// central has the times of the samples that an aggregator has sent, by series.
+	central map[labels.Labels][]int64
+	// latest has the longest time that a sample has taken to arrive, by metric.
+	latest map[string]time.Duration
 }
 
-// exportTo makes the agents and aggregators that start from now on send to a store. url is empty for one in memory.
+// An agentPath is the path from a node's agent to a store.
+type agentPath struct {
+	store *remoteStore
+	node  string
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (p agentPath) RoundTrip(r *http.Request) (*http.Response, error) {
+	if nodes := p.store.lockedOut.Load(); nodes != nil && slices.Contains(*nodes, p.node) {
+		w := httptest.NewRecorder()
+		http.Error(w, "this role may not write", http.StatusForbidden)
+		return w.Result(), nil
+	}
+	return p.store.RoundTrip(r)
+}
+
+// exportTo makes the agents and aggregators that start from now on send to a store. url is empty for one in memory,
+// to which only aggregators send by default.
 func (f *fleet) exportTo(url, cluster string) {
-	f.store = &remoteStore{t: f.t, url: url, cluster: cluster, isReal: url != "", samples: map[labels.Labels]map[int64]float64{}}
+	f.store = &remoteStore{
+		t: f.t, url: url, cluster: cluster, isReal: url != "", fromAgents: url != "", dirs: map[vfs.FS]string{},
+		samples: map[labels.Labels]map[int64]float64{}, central: map[labels.Labels][]int64{}, latest: map[string]time.Duration{},
+	}
 	if url == "" {
 		f.store.url = "http://store/api/v1/write"
 	}
@@ -87,14 +120,14 @@ func (s *remoteStore) receive(w http.ResponseWriter, r *http.Request) {
 		if l.Get("cluster") != s.cluster {
 			s.t.Errorf("%v lacks the cluster's label", l)
 		}
-		s.keep(labels.NewBuilder(l).Del("cluster").Labels(), series.Samples)
+		s.keep(labels.NewBuilder(l).Del("cluster").Labels(), series.Samples, strings.Contains(r.UserAgent(), "aggregator"))
 	}
 	if s.rejects.Load() {
 		http.Error(w, "duplicate sample for timestamp", http.StatusBadRequest)
 	}
 }
 
-func (s *remoteStore) keep(l labels.Labels, samples []prompb.Sample) {
+func (s *remoteStore) keep(l labels.Labels, samples []prompb.Sample, isCentral bool) {
 	if s.samples[l] == nil {
 		s.samples[l] = map[int64]float64{}
 	}
@@ -104,6 +137,12 @@ func (s *remoteStore) keep(l labels.Labels, samples []prompb.Sample) {
 			s.changed = append(s.changed, l)
 		}
 		s.samples[l][sample.Timestamp] = sample.Value
+		if isCentral {
+			s.central[l] = append(s.central[l], sample.Timestamp)
+		}
+		if name := l.Get(prommodel.MetricNameLabel); !isRepeat {
+			s.latest[name] = max(s.latest[name], time.Since(time.UnixMilli(sample.Timestamp)))
+		}
 	}
 }
 

@@ -39,7 +39,7 @@ func withExport(t *testing.T, test func(c *churn), prepare ...func(*churn)) {
 		if len(c.store.changed) > 0 {
 			t.Errorf("samples were repeated with other values: %v", c.store.changed)
 		}
-	}, append(prepare, exports)...)
+	}, append([]func(*churn){exports}, prepare...)...)
 }
 
 // exporter returns the aggregator that holds the claim.
@@ -66,10 +66,20 @@ func (c *churn) wantExported(from, to int64, metrics ...string) {
 			got, _ := c.store.at(c.epoch+second, metric)
 			maps.DeleteFunc(got, func(name string, _ float64) bool { return name != metric && !strings.HasPrefix(name, metric+"{") })
 			if want := valuesByMetric(vector); len(want) == 0 || !areClose(got, want, 1e-6) {
-				c.t.Fatalf("at %d s, the store has\n\t%v\nand Rollcall\n\t%v", second, got, want)
+				c.t.Fatalf("at %d s, %s differs: the store has\n\t%v\nand Rollcall\n\t%v", second, metric, without(got, want), without(want, got))
 			}
 		}
 	}
+}
+
+// without returns the values that others lacks.
+func without(values, others map[string]float64) map[string]float64 {
+	rest := maps.Clone(values)
+	maps.DeleteFunc(rest, func(name string, v float64) bool {
+		other, ok := others[name]
+		return ok && isClose(v, other, 1e-6)
+	})
+	return rest
 }
 
 // wantIncomplete checks the series about the export from one second on. want has a digit for each minute.

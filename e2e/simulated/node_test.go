@@ -27,6 +27,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/holder"
+	agentwrite "github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
@@ -73,6 +74,8 @@ type node struct {
 	seriesBudget int64
 	// lacks are the capabilities that the agent does not announce, from its next start on.
 	lacks roster.Capabilities
+	// isOldWriter makes the agent neither report on its remote write nor accept jobs, from its next start on.
+	isOldWriter bool
 	// sources are the agent's sources of labelled series, from its next start on.
 	sources []collect.Source
 	// sourceError, if not nil, is the error of each source.
@@ -111,6 +114,7 @@ func (n *node) start() {
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	var handler http.Handler
 	var scrapes *scraper.Scraper
+	var sender *agentwrite.Sender
 	secure := id.MemberConfig()
 	if n.lacks.Has(roster.CanHold) {
 		n.lacks |= roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped
@@ -123,6 +127,7 @@ func (n *node) start() {
 			StopTimeout: n.fleet.stopTimeout,
 		}, silent, reg)
 		scrapes = n.newScraper(a, scraper.Env{FS: disk}, reg)
+		sender = n.newRemoteWrite(a)
 		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
 	}
@@ -163,7 +168,7 @@ func (n *node) start() {
 		collecting.Wait()
 	})
 	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, secure)) })
-	n.startRemoteWrite(ctx, a)
+	a.startRemoteWrite(ctx, sender)
 	n.agent = a
 	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began.Add(n.ahead()), Capabilities: n.capabilities()}, a.listener)
 	synctest.Wait() // what it does at once is done

@@ -142,6 +142,9 @@ func (n *node) capabilities() roster.Capabilities {
 	if n.fleet.scraping != nil && n.lacks == 0 {
 		all |= roster.CanScrapeRemote
 	}
+	if n.writes() && !n.isOldWriter {
+		all |= roster.CanReportRemoteWrite
+	}
 	return all
 }
 

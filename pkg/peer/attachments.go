@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -25,6 +26,8 @@ type Attachments struct {
 	Poll *Poll `json:"poll,omitempty"`
 	// Confirmation, if not nil, requests a [wire.ReplyGroup].
 	Confirmation *Confirmation `json:"confirmation,omitempty"`
+	// RemoteWrite, if not nil, requests a [wire.RemoteWriteGroup].
+	RemoteWrite *delegation.Request `json:"remoteWrite,omitempty"`
 }
 
 // A Poll requests the agent's [copies.Report].
@@ -79,9 +82,12 @@ func (p *server) writeAttached(out *wire.Writer, a Attachments) {
 		reply.Abridge(a.Confirmation.Known)
 		writeResult(out, wire.ReplyGroup, reply)
 	}
+	if a.RemoteWrite != nil && p.cfg.RemoteWrite != nil {
+		writeResult(out, wire.RemoteWriteGroup, p.cfg.RemoteWrite(*a.RemoteWrite))
+	}
 }
 
-func writeResult[T copies.Report | targets.Reply](out *wire.Writer, kind byte, result T) {
+func writeResult[T copies.Report | targets.Reply | delegation.Report](out *wire.Writer, kind byte, result T) {
 	text, _ := json.Marshal(result) // cannot fail for these types
 	if len(text) <= MaxAttachmentBytes {
 		_ = out.Group(append([]byte{kind}, snappy.Encode(nil, text)...)) // The end of the response reports any error.

@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -94,9 +95,10 @@ type Config struct {
 	// Series returns the labelled series of the own node or of a node in Copy, or nil if there are none.
 	// The agent then announces [roster.CanServeSeries]. It may be nil.
 	Series func(node string) labelled.Reader
-	// Report and Confirm serve [Attachments]. The newest values wait for them, so they must not wait for the disk. Both may be nil.
-	Report  func() copies.Report
-	Confirm func(targets.Update) targets.Reply
+	// Report, Confirm and RemoteWrite serve [Attachments]. The newest values wait for them, so they must not wait for the disk. Each may be nil.
+	Report      func() copies.Report
+	Confirm     func(targets.Update) targets.Reply
+	RemoteWrite func(delegation.Request) delegation.Report
 	// ParseSeries decodes a request for series. If it is nil, the handler uses an [eval.Store] of its own.
 	ParseSeries func(body []byte) (*eval.Request, error)
 }

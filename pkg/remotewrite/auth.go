@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -95,8 +96,8 @@ func (c *Config) tlsConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	cert, certErr := readSecret("cert-file", c.CertFile)
-	key, keyErr := readSecret("key-file", c.KeyFile)
+	cert, certErr := c.readPEM("cert-file", c.CertFile)
+	key, keyErr := c.readPEM("key-file", c.KeyFile)
 	if err := errors.Join(certErr, keyErr); err != nil || cert == "" {
 		return config, err
 	}
@@ -110,7 +111,7 @@ func (c *Config) tlsConfig() (*tls.Config, error) {
 
 // addCA adds the configured CA, if there is one, to a pool, which may be nil.
 func (c *Config) addCA(pool *x509.CertPool) (*x509.CertPool, error) {
-	ca, err := readSecret("ca-file", c.CAFile)
+	ca, err := c.readPEM("ca-file", c.CAFile)
 	if ca == "" {
 		return pool, err
 	}
@@ -139,6 +140,11 @@ func readSecret(setting, file string) (string, error) {
 		return "", fmt.Errorf("--%s names an empty file", flagPrefix+setting)
 	}
 	return text, nil
+}
+
+// readPEM is readSecret for a certificate or a key, which may have been renewed.
+func (c *Config) readPEM(setting, file string) (string, error) {
+	return readSecret(setting, cmp.Or(file, c.mounted.files[setting]))
 }
 
 // readLine is readSecret for a password, a token or a key.

@@ -128,3 +128,8 @@ func (s *Sender) firstSlot(ctx context.Context, from, to int64) (int64, error) {
 	first, err := s.feed.First(ctx, from, to)
 	return max(first, from), s.checkRead(ctx, err)
 }
+
+// isOutdated reports whether [Sender.trim] would skip a part, as of the last attempt.
+func (s *Sender) isOutdated(p part) bool {
+	return p.to <= s.newest-max(s.limits.max, overlap*s.slotSeconds())
+}

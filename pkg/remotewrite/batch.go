@@ -71,7 +71,9 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 		all.groups = slices.DeleteFunc(all.groups, func(g Group) bool { return g.Compare(*after) <= 0 })
 	}
 	var b batch
-	if err := s.sendPart(ctx, all, &b); err != nil {
+	err = s.sendPart(ctx, all, &b)
+	s.confirm(err == nil)
+	if err != nil {
 		s.refused = cmp.Or(b.refused, s.refused)
 		return b.samples, err
 	}
@@ -126,7 +128,7 @@ func (s *Sender) flush(ctx context.Context, p part, b *batch) error {
 		}
 		s.recordAttempt(ctx, err)
 		s.retried = true
-		return true
+		return !s.isOutdated(p)
 	})
 	written := s.request.samples
 	if err != nil {

@@ -39,7 +39,10 @@ type Config struct {
 	Headers, Labels Pairs
 	// Sources lists the sources whose labelled series an agent sends. Empty means cadvisor, kubelet and scrape.
 	Sources string
+	// Drop selects the series that are not sent, by the labels that they would have in the store.
+	Drop Selectors
 
+	mounted mountedSecret
 	unknown []string // environment variables with our prefix that no setting reads
 }
 
@@ -90,6 +93,13 @@ func (f *flagSet) pairs(p *Pairs, flag, usage string) {
 	f.set.Var(p, flag, usage+"; from "+name)
 }
 
+func (f *flagSet) selectors(p *Selectors, flag, usage string) {
+	name := f.variable(flag)
+	*p = Selectors{}
+	_ = p.Set(cli.Env(name)) // It cannot fail.
+	f.set.Var(p, flag, usage+"; in addition to "+name)
+}
+
 // AddFlags adds an agent's flags. Their defaults come from the environment, so that a Secret can
 // hold them.
 func (c *Config) AddFlags(set *pflag.FlagSet) {
@@ -114,6 +124,7 @@ func (c *Config) addCommonFlags(fs *flagSet) {
 	c.Headers, c.Labels, c.OAuth2.Params = Pairs{hidden: true}, Pairs{}, Pairs{hidden: true}
 	fs.pairs(&c.Headers, "remote-write-headers", "headers of each request, such as X-Scope-OrgID=team")
 	fs.pairs(&c.Labels, "remote-write-labels", "labels of each series, such as cluster=production")
+	fs.selectors(&c.Drop, "remote-write-drop", `series not to send, such as go_goroutines,{namespace="test"}`)
 	fs.text(&c.Backfill.Initial, "remote-write-initial-backfill", "how much history to send to a new store; "+defaultInitialBackfill+" if empty")
 	fs.text(&c.Backfill.Max, "remote-write-max-backfill", "how much history to send after an outage, such as 2h; all if empty")
 	fs.user(&c.Username, "remote-write-username", "user for basic authentication")
@@ -131,6 +142,7 @@ func (c *Config) addCommonFlags(fs *flagSet) {
 	fs.text(&c.SigV4.AccessKey, "remote-write-sigv4-access-key", "AWS access key ID; if empty, the AWS SDK's default credentials are used, such as the pod's IAM role")
 	fs.file(&c.SigV4.SecretKeyFile, "remote-write-sigv4-secret-key-file", "file with the AWS secret access key")
 	c.unknown = unknownVariables(fs.variables)
+	c.mounted = findSecret(secretDir)
 }
 
 // serviceLink matches the variables that Kubernetes sets for a Service named remote-write.
@@ -151,9 +163,9 @@ func unknownVariables(known []string) (names []string) {
 // Unknown returns the sorted names of the environment variables that begin with REMOTE_WRITE_ and that no setting reads.
 func (c *Config) Unknown() []string { return c.unknown }
 
-// Enabled reports whether remote write is configured: there is a URL, or an unknown variable that
-// may be a misspelling of it.
-func (c *Config) Enabled() bool { return c.URL != "" || len(c.unknown) > 0 }
+// Enabled reports whether remote write is configured: there is a URL, an unknown variable that
+// may be a misspelling of it, or the volume of a Secret that should have it.
+func (c *Config) Enabled() bool { return c.URL != "" || len(c.unknown) > 0 || c.mounted.exists }
 
 // Validate reports the invalid settings by name. The error contains no secret. Files are
 // checked when they are read.
@@ -163,7 +175,8 @@ func (c *Config) Validate() error {
 	}
 	_, backfill := c.Backfill.parse()
 	_, sources := parseSources(c.Sources)
-	return errors.Join(validateURL("url", c.URL), c.validateHeaders(), c.validateLabels(), c.validateAuth(), backfill, sources)
+	_, drop := c.Drop.parse()
+	return errors.Join(validateURL("url", c.URL), c.validateHeaders(), c.validateLabels(), c.validateAuth(), backfill, sources, drop)
 }
 
 // validateURL never quotes the URL, because any part of a malformed one may be a secret.

@@ -14,6 +14,7 @@
 //	options.go  constructing a sender and its followers
 //	config.go   flags and their validation, with sources.go
 //	pairs.go    lists of headers and labels
+//	drop.go     the selectors of series that are not sent
 //	sender.go   the send loop
 //	flush.go    sending at once, before a stop
 //	backfill.go the limits of a backfill
@@ -24,7 +25,7 @@
 //	labels.go   external labels
 //	request.go  the message, in both versions of the protocol
 //	store.go    the HTTP client, with client_golang's protocol, retries and backoff
-//	auth.go     credentials and certificates, with oauth2.go and sigv4.go
+//	auth.go     credentials and certificates, with oauth2.go, sigv4.go and secret.go
 //	response.go classifying the store's responses
 //	mark.go     the saved position
 //	explain.go  suggested fixes for errors

@@ -49,10 +49,16 @@ func (e *responseError) remedy() string {
 	switch {
 	case e.tooLarge():
 		return "Even one slot of one pod or metric is too large, so it is dropped. Let the store and its proxies accept requests of 1 MB."
+	case e.needsTLS():
+		return "Begin --remote-write-url (REMOTE_WRITE_URL) with https://."
+	case e.isPage && (e.status/100 == 2 || e.status == http.StatusBadRequest):
+		return "A proxy or a web page has responded in place of the store. Check --remote-write-url (REMOTE_WRITE_URL), and the client certificate if there is one."
+	case e.atSeriesLimit():
+		return "The store drops new series, and they are not sent again. Raise its limit of active series, or omit some with --remote-write-drop (REMOTE_WRITE_DROP)."
 	case e.status/100 == 2:
 		return "The other samples are not sent again. See the store's log for the reason."
 	case e.final():
-		return "The store rejects these samples, and they are not sent again. If it reports that they are out of order, too old or out of bounds, let it accept old samples (its out-of-order time window), or ignore this if it has them already. If it names a limit, raise that."
+		return "The store rejects these samples, and they are not sent again. If it reports that they are out of order, too old or out of bounds, let it accept old samples (its out-of-order time window), or ignore this if it has them already. If it names a limit, raise that, or omit the series with --remote-write-drop (REMOTE_WRITE_DROP)."
 	case e.status == http.StatusUnauthorized, e.status == http.StatusForbidden:
 		return "Check the credentials in the Secret. If the store has tenants, set --remote-write-headers (REMOTE_WRITE_HEADERS) to X-Scope-OrgID=TENANT."
 	case e.wrongPath():

@@ -11,14 +11,31 @@ import (
 // flushWait limits the end of a flush whose context is done. It exceeds shutdownGrace.
 const flushWait = shutdownGrace + time.Second
 
-// A LaggingFeed is a [Feed] that has samples after Newest, and may get more for that time. A flush sends these samples
-// early. It leaves the mark, so that later ones are not lost. The feed must omit what was delivered from later reads.
+// A LaggingFeed is a [Feed] that has samples after Newest, and may get more for that time. It may add these samples to the
+// batch that ends at Newest, and a flush sends them in an early batch. Neither moves the mark past them, so that later samples
+// are not lost. The feed must omit the confirmed samples from later reads.
 type LaggingFeed interface {
 	Feed
-	// BeginEarly starts such a batch, and returns a time that none of the samples exceeds.
+	// BeginEarly starts an early batch, and returns a time that none of the samples exceeds. EndEarly ends it.
 	BeginEarly() (to int64)
-	// EndEarly ends the batch. delivered reports whether the store has responded to all samples of a group.
-	EndEarly(delivered func(group Group) bool)
+	EndEarly()
+	// Confirm follows each attempt to send a batch. delivered reports whether the store has responded to all samples of a group.
+	Confirm(delivered func(group Group) bool)
+	// SaveConfirmed is called when the sender stops.
+	SaveConfirmed()
+}
+
+// confirm reports the groups that an attempt has delivered to a [LaggingFeed].
+func (s *Sender) confirm(isComplete bool) {
+	feed, lags := s.feed.(LaggingFeed)
+	if !lags {
+		return
+	}
+	after := s.mark.After
+	feed.Confirm(func(group Group) bool {
+		isBeforeFailure := after != nil && group.Compare(*after) <= 0
+		return isComplete || isBeforeFailure
+	})
 }
 
 // Flush sends all that the sender and its followers have, at once and without the limit of the rate. It is for a process
@@ -90,13 +107,9 @@ func (s *Sender) sendEarly(ctx context.Context, feed LaggingFeed) error {
 	s.early = true
 	s.mark = Mark{Store: s.id, Sent: mark.Sent, To: feed.BeginEarly()}
 	_, err := s.sendInAnyVersion(ctx)
-	after := s.mark.After
 	s.mark = mark
 	s.early = false
-	feed.EndEarly(func(group Group) bool {
-		isBeforeFailure := after != nil && group.Compare(*after) <= 0
-		return err == nil || isBeforeFailure
-	})
+	feed.EndEarly()
 	if !errors.Is(err, context.Canceled) {
 		s.recordAttempt(ctx, err)
 	}

@@ -54,6 +54,7 @@ func NewSender(cfg *Config, o Options) *Sender {
 
 func newSender(cfg *Config, o Options) *Sender {
 	limits, _ := cfg.Backfill.parse() // Validate reports the error
+	dropped, _ := cfg.Drop.parse()
 	return &Sender{
 		cfg: cfg, id: cfg.StoreID(o.Name), limits: limits,
 		feed: o.Feed, marks: o.Marks, metrics: o.Metrics,
@@ -66,6 +67,7 @@ func newSender(cfg *Config, o Options) *Sender {
 		markLog:         obs.NewTransitionLog(o.Logger, "mark of remote write"),
 		store:           newStore(cfg, o.UserAgent, o.Transport),
 		pacer:           pacer{rate: limits.rate, senders: o.Senders},
+		request:         Request{dropped: dropped},
 		size:            sizeLimit{usual: cmp.Or(o.MaxRequest, maxRequest)},
 		maxBatchSeconds: int64(cmp.Or(o.MaxBatch, defaultMaxBatch) / time.Second),
 		singleSlots:     singleSlots,

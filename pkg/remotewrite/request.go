@@ -83,6 +83,7 @@ func AppendSample(b []byte, ms int64, v float64) []byte {
 
 // A Request is a message under construction. Its memory is reused for the next one.
 type Request struct {
+	dropped filter
 	version version
 	samples int
 	series  []byte // encoded
@@ -138,10 +139,10 @@ func (r *Request) appendLabels(b []byte, labels []exposition.Label) []byte {
 	return b
 }
 
-// Add adds a series of a family. The labels must be sorted by name, as by [WithExternal]. The samples
+// Add adds a series of a family, unless [Config.Drop] selects it. The labels must be sorted by name, as by [WithExternal]. The samples
 // are count results of [AppendSample], oldest first. Add retains neither slice.
 func (r *Request) Add(m Metadata, labels []exposition.Label, samples []byte, count int) {
-	if count == 0 { // 2.0 forbids a series without samples
+	if count == 0 || r.dropped.drops(labels) { // 2.0 forbids a series without samples.
 		return
 	}
 	r.samples += count

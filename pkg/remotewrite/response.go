@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -34,6 +35,7 @@ type responseError struct {
 	text     string
 	location string // the target of a redirect
 	written  int    // samples that the store confirms nevertheless
+	isPage   bool   // the body is HTML, which proxies and sign-on pages return, but no store
 }
 
 func (e *responseError) Error() string {
@@ -45,7 +47,12 @@ func (e *responseError) Error() string {
 
 // final reports whether repeating the same request is useless.
 func (e *responseError) final() bool {
+	if e.isPage || e.needsTLS() {
+		return e.tooLarge()
+	}
 	switch e.status {
+	case http.StatusTooManyRequests:
+		return e.atSeriesLimit()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusUnprocessableEntity: // 409 is Thanos'
 		return !e.wrongPath()
 	case http.StatusInternalServerError:
@@ -60,6 +67,19 @@ func (e *responseError) final() bool {
 func (e *responseError) wrongPath() bool {
 	return e.status == http.StatusNotFound || e.status == http.StatusMethodNotAllowed || strings.Contains(e.text, "unsupported path requested")
 }
+
+// needsTLS reports whether a server of Go has received plain HTTP on its port for HTTPS.
+func (e *responseError) needsTLS() bool {
+	return strings.Contains(e.text, "HTTP request to an HTTPS server")
+}
+
+// atSeriesLimit reports whether the store has written the series that it knows, and dropped only the new series. Mimir and
+// Amazon's service do that. Thanos rejects the whole request at its limit, so repeating that request loses nothing.
+func (e *responseError) atSeriesLimit() bool {
+	return e.status == http.StatusTooManyRequests && (seriesLimit.MatchString(e.text) || e.written > 0)
+}
+
+var seriesLimit = regexp.MustCompile(`err-mimir-max-active-series|exceeded the active series limit|per-(user|metric|labelset) series limit`)
 
 func (e *responseError) tooLarge() bool { return e.status == http.StatusRequestEntityTooLarge }
 
@@ -80,21 +100,23 @@ func checkResponse(resp *http.Response, r *Request, secrets []string) error {
 		}
 	}
 	a := &responseError{status: resp.StatusCode, text: oneLine(text), location: cli.Redact(resp.Header.Get("Location"))}
-	success := a.status/100 == 2
+	a.isPage = strings.HasPrefix(http.DetectContentType(body), "text/html")
+	success := a.status/100 == 2 && !a.isPage
 	// The count has no meaning in 1.0. A store without 2.0 omits it, and treats the message as
 	// empty or damaged.
 	written, err := strconv.Atoi(resp.Header.Get(writtenHeader))
 	counted := r.version == v2 && err == nil
+	if counted {
+		a.written = min(max(written, 0), r.samples)
+	}
+	mayBeUnparsed := a.final() && !a.tooLarge() && !a.atSeriesLimit()
 	switch {
-	case a.status == http.StatusUnsupportedMediaType, r.version == v2 && !counted && a.final() && !a.tooLarge():
+	case a.status == http.StatusUnsupportedMediaType, r.version == v2 && !counted && mayBeUnparsed:
 		return errVersion
 	case success && (!counted || written >= r.samples):
 		return nil
 	case success:
 		a.text = strings.TrimSpace(fmt.Sprintf("it wrote only %d of %d samples %s", written, r.samples, a.text))
-	}
-	if counted {
-		a.written = min(max(written, 0), r.samples)
 	}
 	return a
 }

@@ -69,6 +69,8 @@ type Sender struct {
 	version      version
 	request      Request
 	mark         Mark
+	newest       int64  // of the feed, at the last attempt
+	untried      bool   // see [Mark.Untried]
 	restored     bool   // the saved mark was loaded
 	early        bool   // the mark is that of sendEarly, and must not be saved
 	started      bool   // the first slot to send is known
@@ -115,6 +117,7 @@ func (s *Sender) restore() {
 		mark = Mark{Store: s.id}
 	}
 	s.mark = mark
+	s.untried = mark.Untried || mark.Sent == 0
 	s.restored = true
 	s.markLog.Set(err)
 }
@@ -131,6 +134,9 @@ func (s *Sender) exclusively(ctx context.Context, work func(context.Context) err
 	s.restore()
 	defer s.store.close()
 	defer s.save()
+	if feed, lags := s.feed.(LaggingFeed); lags {
+		defer feed.SaveConfirmed()
+	}
 	return work(ctx)
 }
 
@@ -143,6 +149,7 @@ func (s *Sender) run(ctx context.Context) error {
 		case <-time.After(wait):
 		}
 		if s.leader != nil && s.leader.failing.Load() { // the leader has the first claim on the store
+			s.savePlace(ctx)
 			wait = s.untilTurn()
 			continue
 		}
@@ -169,6 +176,17 @@ func (s *Sender) run(ctx context.Context) error {
 			took := time.Since(began)
 			wait = max(s.pacer.interval(sent)-took, took) // if the store or the node is slow, idle half of the time
 		}
+	}
+}
+
+// savePlace saves the first mark of a follower that has to pause. Its initial backfill would otherwise count from a later start.
+func (s *Sender) savePlace(ctx context.Context) {
+	if s.mark.Sent != 0 {
+		return
+	}
+	newest, ok, err := s.feed.Newest(ctx)
+	if ok && err == nil && s.start(ctx, newest) == nil { // step reports the errors.
+		s.save()
 	}
 }
 
@@ -275,7 +293,10 @@ func (s *Sender) checkRead(ctx context.Context, err error) error {
 }
 
 func (s *Sender) save() {
-	if !s.early {
-		s.markLog.Set(s.marks.Save(s.mark))
+	if s.early {
+		return
 	}
+	mark := s.mark
+	mark.Untried = s.untried
+	s.markLog.Set(s.marks.Save(mark))
 }

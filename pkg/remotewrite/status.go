@@ -101,6 +101,7 @@ func unix(slot int64) *time.Time {
 
 // recordSamples counts samples that the store has responded to.
 func (s *Sender) recordSamples(written, refused int) {
+	s.untried = false
 	s.metrics.samples.WithLabelValues("written").Add(float64(written))
 	s.metrics.samples.WithLabelValues("refused").Add(float64(refused))
 	s.mu.Lock()
@@ -148,15 +149,37 @@ func (s *Sender) recordAttempt(ctx context.Context, err error) {
 	}
 	s.log.SetKind(kind, err)
 	s.metrics.newest.Set(float64(s.mark.Sent))
-	newest, _, _ := s.feed.Newest(ctx) // step reports the error
+	s.newest, _, _ = s.feed.Newest(ctx) // step reports the error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Protocol = s.version.String()
-	s.status.SentUntil, s.status.Newest = unix(s.mark.Sent), unix(newest)
+	s.status.SentUntil, s.status.Newest = unix(s.mark.Sent), unix(s.newest)
 }
 
 // Err returns why nothing can be sent now, or why the store rejected samples of the last batch, or nil.
 func (s *Sender) Err() error { return cmp.Or(s.invalid, s.log.Err()) }
+
+// ErrFor is like Err, but returns nil until attempts have failed for some time.
+func (s *Sender) ErrFor(d time.Duration) error {
+	if s.invalid == nil && time.Since(s.log.Since()) < d {
+		return nil
+	}
+	return s.Err()
+}
+
+// Position returns the last slot that was sent completely, and the seconds of history that follow it. Both are 0 until they are known.
+func (s *Sender) Position() (sent, backlog int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.status.SentUntil == nil {
+		return 0, 0
+	}
+	sent = s.status.SentUntil.Unix()
+	if s.status.Newest == nil {
+		return sent, 0
+	}
+	return sent, max(s.status.Newest.Unix()-sent, 0)
+}
 
 // Report returns the sender's progress, and appends its problems. activity names what the sender does.
 // The caller reports problems of the settings; see [Config.Validate] and [Config.Unknown].

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,15 +92,15 @@ func (s *store) RoundTrip(req *http.Request) (*http.Response, error) {
 	s.failure = checkResponse(resp, s.message, s.secrets)
 	resp.Body.Close()
 	status := resp.StatusCode
-	if status == http.StatusUnauthorized || status == http.StatusForbidden {
-		s.reset() // the token or the client certificate may have been replaced
-	}
 	if a, ok := errors.AsType[*responseError](s.failure); ok && !a.final() {
+		if slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}, status) {
+			s.reset() // The token or the client certificate may have been replaced.
+		}
 		// Retry even after a wrong password or path, on which the api would give up. The feed keeps
 		// the samples until an operator fixes the setting.
 		status = http.StatusServiceUnavailable
 		resp.Header.Set("Retry-After", retryAfter(resp.Header.Get("Retry-After")))
-	} else if status == http.StatusInternalServerError {
+	} else if status == http.StatusInternalServerError || status == http.StatusTooManyRequests {
 		status = http.StatusBadRequest // The rejection is final, but the api would retry it.
 	}
 	return &http.Response{StatusCode: status, Header: resp.Header, Body: http.NoBody}, nil

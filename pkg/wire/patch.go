@@ -17,6 +17,8 @@ const (
 	// ReportGroup has the JSON of a copies.Report, and ReplyGroup the JSON of a targets.Reply. Both are compressed with Snappy.
 	ReportGroup
 	ReplyGroup
+	// RemoteWriteGroup has the JSON of a delegation.Report, compressed in the same way.
+	RemoteWriteGroup
 )
 
 // A Base is an earlier scrape that an aggregator still has. If the agent has the same, it returns only the bytes that differ.

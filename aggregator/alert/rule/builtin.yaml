@@ -873,19 +873,23 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A sink does not accept samples.
-      description: Rollcall cannot write to the sink {{ $labels.sink }}.
-      action: Read the error in the aggregator's log. Repair the sink while the nodes still have the samples to backfill.
+      description: >-
+        Rollcall cannot write to the sink {{ $labels.sink }}{{ if eq $labels.sink "remote-write" }}{{ range query "rollcall_remote_write_failing_nodes" }}
+        from {{ .Value }} node{{ if ne .Value 1.0 }}s{{ end }}, such as {{ .Labels.reason }}{{ end }}{{ end }}.
+      action: Read the error in the aggregator's log, or for remote-write at an agent's /debug/remotewrite. Repair the sink while the nodes still have the samples to backfill.
       link: /
 
   - alert: RollcallExportBehind
-    expr: max(rollcall_export_delay_seconds) > 600
+    expr: max(rollcall_export_delay_seconds) > 600 or max by (sink) (rollcall_remote_write_late_nodes) > 0
     for: 15m
     keep_firing_for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The long-term store lacks recent states and recorded series.
-      description: The export to the store of remote write is {{ $value | humanizeDuration }} behind.
-      action: Read the cause at an aggregator's /debug/export, or in its log. Rollcall backfills the gap within the retention, but a new URL gets only REMOTE_WRITE_INITIAL_BACKFILL.
+      summary: The long-term store lacks recent samples.
+      description: >-
+        {{ if index $labels "sink" }}The remote write of {{ $value }} node{{ if ne $value 1.0 }}s{{ end }} is more than ten
+        minutes{{ else }}The export to the store of remote write is {{ $value | humanizeDuration }}{{ end }} behind.
+      action: Read the cause at an aggregator's /debug/export, or an agent's /debug/remotewrite. Rollcall backfills the gap within the retention, at REMOTE_WRITE_BACKFILL_RATE.
       link: /
 
   - alert: RollcallRulesFailing

@@ -6,7 +6,10 @@ import (
 	"github.com/klauspost/compress/snappy"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -17,6 +20,12 @@ type PollFunc func(node string) (_ *peer.Poll, done func(*copies.Report))
 
 // A ConfirmFunc is like a [PollFunc] for the confirmation of a node's targets.
 type ConfirmFunc func(node string) (_ *peer.Confirmation, done func(*targets.Reply))
+
+// A RemoteWriteFunc is like a [PollFunc] for the report on a node's remote write. It is called only for agents that have one.
+type RemoteWriteFunc func(node string) (_ *delegation.Request, done func(*delegation.Report))
+
+// AttachRemoteWrite lets [Client.Latest] carry requests for these reports. It must be called before the first request.
+func (c *Client) AttachRemoteWrite(f RemoteWriteFunc) { c.remoteWrite = f }
 
 // AttachPolls lets [Client.Latest] carry polls. It must be called before the first request.
 func (c *Client) AttachPolls(f PollFunc) { c.poll = f }
@@ -29,8 +38,9 @@ type attached struct {
 	peer.Attachments
 	polled    func(*copies.Report)
 	confirmed func(*targets.Reply)
-	// report and reply have the compressed JSON of the results.
-	report, reply []byte
+	reported  func(*delegation.Report)
+	// report, reply and writeReport have the compressed JSON of the results.
+	report, reply, writeReport []byte
 }
 
 // attach returns the attachments that are due for a node. The caller must call [attached.finish].
@@ -40,6 +50,9 @@ func (c *Client) attach(node string) (a attached) {
 	}
 	if c.confirm != nil {
 		a.Confirmation, a.confirmed = c.confirm(node)
+	}
+	if m, _ := c.roster.Lookup(identity.Agent, node); c.remoteWrite != nil && m.Capabilities.Has(roster.CanReportRemoteWrite) {
+		a.RemoteWrite, a.reported = c.remoteWrite(node)
 	}
 	return a
 }
@@ -62,7 +75,10 @@ func (a *attached) finish(header *wire.Header) {
 		a.polled(a.parseReport(header))
 	}
 	if a.Confirmation != nil {
-		a.confirmed(a.parseReply(header))
+		a.confirmed(parseResult[targets.Reply](header, a.reply))
+	}
+	if a.RemoteWrite != nil {
+		a.reported(parseResult[delegation.Report](header, a.writeReport))
 	}
 }
 
@@ -78,15 +94,15 @@ func (a *attached) parseReport(header *wire.Header) *copies.Report {
 	return &report
 }
 
-func (a *attached) parseReply(header *wire.Header) *targets.Reply {
+func parseResult[T targets.Reply | delegation.Report](header *wire.Header, compressed []byte) *T {
 	if header == nil {
 		return nil
 	}
-	reply := new(targets.Reply)
-	if json.Unmarshal(resultText(a.reply), reply) != nil {
+	result := new(T)
+	if json.Unmarshal(resultText(compressed), result) != nil {
 		return nil
 	}
-	return reply
+	return result
 }
 
 // resultText returns the JSON of an attachment's result, or nil if that is absent, invalid or too large.

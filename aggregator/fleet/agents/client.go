@@ -73,19 +73,20 @@ type Client struct {
 
 // shared is the state that a client shares with the results of [Client.Via].
 type shared struct {
-	budget     int64
-	roster     Roster
-	local      func(node string) http.Handler
-	dialer     *Dialer
-	transport  *Transport
-	chunks     queryCache[model.Query]
-	latest     queryCache[wire.Latest]
-	sums       queryCache[model.Query]
-	buffers    sync.Pool // of *[]byte
-	resolution time.Duration
-	startup    startup
-	poll       PollFunc // may be nil, as may confirm
-	confirm    ConfirmFunc
+	budget      int64
+	roster      Roster
+	local       func(node string) http.Handler
+	dialer      *Dialer
+	transport   *Transport
+	chunks      queryCache[model.Query]
+	latest      queryCache[wire.Latest]
+	sums        queryCache[model.Query]
+	buffers     sync.Pool // of *[]byte
+	resolution  time.Duration
+	startup     startup
+	poll        PollFunc // may be nil, as may confirm
+	confirm     ConfirmFunc
+	remoteWrite RemoteWriteFunc
 }
 
 // New returns a Client that authenticates with the certificate of id. It registers

@@ -67,7 +67,7 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 		defer func() { extra.finish(header) }()
 		r.body = extra.body()
 		if r.body != nil {
-			r.limit += 2 * peer.MaxAttachmentBytes
+			r.limit += 3 * peer.MaxAttachmentBytes
 		}
 	}
 
@@ -87,6 +87,8 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 			extra.report = item.Group[1:]
 		case item.Group[0] == wire.ReplyGroup:
 			extra.reply = item.Group[1:]
+		case item.Group[0] == wire.RemoteWriteGroup:
+			extra.writeReport = item.Group[1:]
 		}
 	})
 	if in == nil {

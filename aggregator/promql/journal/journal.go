@@ -30,6 +30,8 @@ const (
 	HistoryLost          = "rollcall_history_lost_seconds"
 	MonitorRefused       = "rollcall_monitor_refused"
 	NotificationsFailing = "rollcall_notifications_failing"
+	RemoteWriteFailing   = "rollcall_remote_write_failing_nodes"
+	RemoteWriteLate      = "rollcall_remote_write_late_nodes"
 	RequestsFailing      = "rollcall_workload_requests_failing"
 	RolloutRegressed     = "rollcall_workload_rollout_regressed"
 	RetentionNeed        = "rollcall_retention_need_ratio"
@@ -54,6 +56,8 @@ var Help = map[string]string{
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	MonitorRefused:       "1 for each monitor that is refused, or that has an endpoint of which all targets are refused.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
+	RemoteWriteFailing:   "Agents that cannot send by remote write, or whose samples the store rejects, with the reason of the first.",
+	RemoteWriteLate:      "Agents whose remote write works, but is more than ten minutes behind.",
 	RequestsFailing:      "1 for each workload of which many requests have failed for some minutes.",
 	RolloutRegressed:     "1 for each workload whose last rollout has raised errors or latency.",
 	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more. At least 1 if the limit has been reached.",
@@ -75,6 +79,7 @@ const (
 	NameLabel        = "name"
 	NamespaceLabel   = "namespace"
 	NodeLabel        = "node"
+	ReasonLabel      = "reason"
 	ReceiverLabel    = "receiver"
 	ResourceLabel    = "resource"
 	SinkLabel        = "sink"
@@ -103,7 +108,9 @@ func HasLabel(metric, label string) bool {
 		return slices.Contains([]string{NamespaceLabel, problems.WorkloadKindLabel, problems.WorkloadLabel}, label)
 	case RetentionNeed:
 		return label == LimitLabel
-	case SinkFailing:
+	case RemoteWriteFailing:
+		return label == ReasonLabel
+	case RemoteWriteLate, SinkFailing:
 		return label == SinkLabel
 	}
 	return false

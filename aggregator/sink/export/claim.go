@@ -40,7 +40,7 @@ type document struct {
 type report struct {
 	Mark remotewrite.Mark `json:"mark"`
 	// Earlier has the marks of the stores before, newest first. After a mistyped URL is corrected, the export resumes from there.
-	Earlier [3]remotewrite.Mark `json:"earlier,omitzero"`
+	Earlier remotewrite.EarlierMarks `json:"earlier,omitzero"`
 	// Incomplete describes what the last batch lacked first.
 	Incomplete string `json:"incomplete,omitempty"`
 	// Error is set while requests fail, the store rejects samples, or a query fails.

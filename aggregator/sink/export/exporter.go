@@ -12,9 +12,14 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/sharedstate"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/senders"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -34,6 +39,10 @@ type Fleet interface {
 	Unrecorded(state.Kind) error
 	// KnownSince returns the time at which the history begins if that is after from, or else 0. Both are in Unix seconds.
 	KnownSince(from int64) int64
+	// NodesIn returns the sorted names of the nodes that may have had pods or samples in a period.
+	NodesIn(ctx context.Context, p period.Period, timeout time.Duration) ([]string, error)
+	// States runs a query on the change logs.
+	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
 }
 
 // An Env holds the collaborators of an [Exporter].
@@ -44,14 +53,24 @@ type Env struct {
 	// Evaluator and Fleet must see all nodes and namespaces that are served.
 	Evaluator *promql.Evaluator
 	Fleet     Fleet
-	// Nodes returns the size of the cluster.
-	Nodes func() int
+	// Namespaces are those that are served, or none for all.
+	Namespaces []string
+	// Count returns about how many objects of a kind a node has. For "", it counts the objects without a node, or all Nodes.
+	Count func(kind state.Kind, node string) int
+	// Senders has the reports of the agents, and Poll returns once they are of the current slot.
+	Senders *senders.Tracker
+	Poll    func(context.Context)
 	// Store holds the claim and the position for all aggregators.
 	Store sharedstate.Store
 	// Ready returns an error while the aggregator's results would lack data only because it has just started.
 	Ready func() error
 	// AlertsUntil returns the time up to which ALERTS is recorded. It is nil if alerts are off.
 	AlertsUntil func() time.Time
+}
+
+// key returns the key with which agents accept a part of the export.
+func (e *Env) key(cfg *Config) string {
+	return delegation.Key(cfg.Store.Destination(), e.Namespaces, cfg.Rules != noRules)
 }
 
 // An Exporter sends while its aggregator holds the claim. Run must be called only once. The other methods may be called at
@@ -140,12 +159,14 @@ func (e *Exporter) beginTerm(ctx context.Context) {
 		Interval: pollEvery, FullBatches: true, MaxRequest: maxRequest,
 		Retention: e.env.Evaluator.Retention(), Transport: e.cfg.Transport,
 	})
+	e.env.Senders.Assign(e.env.key(&e.cfg))
 	t.running.Go(func() { t.sender.Run(ctx) })
 	e.term.Store(t)
 }
 
 func (e *Exporter) endTerm() {
 	t := e.term.Swap(nil)
+	e.env.Senders.Assign("")
 	t.cancel()
 	t.running.Wait()
 	e.log.Info("this aggregator no longer sends the export")

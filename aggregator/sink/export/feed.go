@@ -13,7 +13,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
@@ -41,6 +43,8 @@ type feed struct {
 	patience patience
 	// inherited is the time up to which earlier holders of the claim have exported.
 	inherited int64
+	// states and rules divide the two jobs between the agents and this aggregator.
+	states, rules division
 
 	// These describe the batch in progress. content belongs to the part with the index loaded, and may be nil.
 	plan      plan
@@ -72,6 +76,8 @@ type outcome struct {
 
 func newFeed(cfg *Config, env Env, inherited int64, log *slog.Logger) *feed {
 	f := &feed{cfg: cfg, env: env, inherited: inherited, log: log, metadata: catalog.MetadataWithJournal(), patience: patience{began: time.Now()}}
+	f.states.job = delegation.PodStates
+	f.rules.job = delegation.ContainerRules
 	f.metadata[Incomplete] = catalog.Description{Type: "gauge", Help: incompleteHelp}
 	f.last.Store(new(outcome))
 	return f
@@ -100,13 +106,17 @@ func (f *feed) First(_ context.Context, from, to int64) (int64, error) {
 }
 
 // Groups keeps the plan while the sender repeats a batch, so that the groups keep their meaning.
-func (f *feed) Groups(_ context.Context, from, to int64) ([]remotewrite.Group, error) {
-	at := minutesIn(from, to)
-	if at.last < at.first {
+func (f *feed) Groups(ctx context.Context, from, to int64) ([]remotewrite.Group, error) {
+	at := delegation.MinutesIn(from, to)
+	if at.Empty() {
 		return nil, nil
 	}
-	if at != f.plan.minutes {
-		f.plan = newPlan(f.cfg, f.env, at)
+	if at != f.plan.at {
+		work, err := f.divide(ctx, at)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", remotewrite.ErrNotYet, err)
+		}
+		f.plan = newPlan(f.cfg, f.env, at, work)
 		f.content = nil
 		f.lacks = lacks{}
 		f.teamsTook = 0
@@ -121,8 +131,27 @@ func (f *feed) Groups(_ context.Context, from, to int64) ([]remotewrite.Group, e
 	return append(groups, remotewrite.Group{Part: len(f.plan.parts)}), nil
 }
 
+// divide returns the work for single nodes in a new batch.
+func (f *feed) divide(ctx context.Context, at minutes) (nodeWork, error) {
+	// The agents' reports are as old as the slot, and may take as long to arrive as the next slot does.
+	known := claims{key: f.env.key(f.cfg), respondedSince: time.Now().Add(-2*f.env.Resolution - pollEvery)}
+	f.env.Poll(ctx)
+	known.reports = f.env.Senders.Reports()
+	read := period.Period{From: at.First - minute - maxCatchUpSeconds, To: at.Last + 1}
+	nodes, err := f.env.Fleet.NodesIn(ctx, read, f.env.Evaluator.BulkTimeout())
+	if err != nil {
+		return nodeWork{}, fmt.Errorf("list the nodes: %w", err)
+	}
+	podsOn := func(node string) int { return f.env.Count(state.KindPod, node) }
+	return nodeWork{
+		states: setsOf(f.states.divide(nodes, at, known), podsOn),
+		rules:  setsOf(f.rules.divide(nodes, at, known), podsOn),
+		all:    setsOf(map[minutes][]string{at: nodes}, podsOn),
+	}, nil
+}
+
 func (f *feed) Add(ctx context.Context, r *remotewrite.Request, group remotewrite.Group, from, to int64) error {
-	at := minutesIn(from, to)
+	at := delegation.MinutesIn(from, to)
 	if group.Part == len(f.plan.parts) {
 		f.addOwn(r, at)
 		f.finish()
@@ -130,6 +159,9 @@ func (f *feed) Add(ctx context.Context, r *remotewrite.Request, group remotewrit
 	}
 	if err := f.load(ctx, group.Part); err != nil {
 		return err
+	}
+	if at.First == f.plan.at.First { // The series of a node whose agent has died may begin earlier.
+		at.First = 0
 	}
 	for _, s := range f.content.shards[group.Shard] {
 		f.add(r, s.within(at))
@@ -153,7 +185,7 @@ func (f *feed) load(ctx context.Context, index int) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if p.team == "" && !f.patience.accepts(c.lacks, f.plan.last) {
+	if p.team == "" && !f.patience.accepts(c.lacks, f.plan.at.Last) {
 		waiting := *f.outcome()
 		waiting.awaited = c.why
 		f.last.Store(&waiting)

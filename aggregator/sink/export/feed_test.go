@@ -40,7 +40,7 @@ func TestGroupsAreSortedAndDistinct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed(new(Config), envWith(time.Hour), 0, slog.New(slog.DiscardHandler))
 		at := lastMinutes(2)
-		groups, err := f.Groups(t.Context(), at.first, at.last)
+		groups, err := f.Groups(t.Context(), at.First, at.Last)
 		if err != nil {
 			t.Fatal(err)
 		}

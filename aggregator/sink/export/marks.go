@@ -1,7 +1,6 @@
 package export
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
@@ -11,7 +10,7 @@ import (
 type marks struct {
 	mu      sync.Mutex
 	mark    remotewrite.Mark
-	earlier [3]remotewrite.Mark
+	earlier remotewrite.EarlierMarks
 }
 
 func (m *marks) report() report {
@@ -24,13 +23,7 @@ func (m *marks) report() report {
 func (m *marks) Load(store string) (remotewrite.Mark, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := append([]remotewrite.Mark{m.mark}, m.earlier[:]...)
-	m.mark = remotewrite.Mark{Store: store}
-	if i := slices.IndexFunc(all, func(mark remotewrite.Mark) bool { return mark.Store == store }); i >= 0 {
-		m.mark = all[i]
-		all = slices.Delete(all, i, i+1)
-	}
-	copy(m.earlier[:], all)
+	m.mark = m.earlier.Switch(m.mark, store)
 	return m.mark, nil
 }
 

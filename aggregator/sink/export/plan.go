@@ -1,38 +1,31 @@
 package export
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// minute is the distance of the exported samples, in seconds.
-const minute = 60
+const minute = delegation.Minute
 
-// minutes are the full minutes from first through last, in Unix seconds. There are none if last is before first.
-type minutes struct{ first, last int64 }
-
-func minutesIn(from, to int64) minutes { return minutes{nextMinute(from), to - to%minute} }
-
-// nextMinute returns the first full minute that is not before t.
-func nextMinute(t int64) int64 { return (t + minute - 1) / minute * minute }
+type minutes = delegation.Minutes
 
 // A query yields series to export.
 type query struct {
 	// subject names the series in messages.
 	subject string
-	text    string
+	// Either text has an expression, or states is not nil.
+	text   string
+	states *statesQuery
+	// at, if not zero, replaces the minutes of the plan.
+	at minutes
 	// since is the first minute at which the query may be evaluated, or 0.
 	since int64
 	// recordings are the users' rules that its selector may match.
@@ -51,7 +44,7 @@ type part struct {
 
 // A plan has all that is exported for some minutes.
 type plan struct {
-	minutes
+	at    minutes
 	parts []part
 	// omitted has the reason for each recording rule or kind that is not exported, by subject.
 	omitted map[string]string
@@ -69,14 +62,13 @@ type planner struct {
 }
 
 // newPlan begins with the states, which the aggregator has in memory only for [Lookback].
-func newPlan(cfg *Config, env Env, at minutes) plan {
-	p := planner{cfg: cfg, env: env, trusted: env.Evaluator.Recordings().Trusted(), plan: plan{minutes: at, omitted: map[string]string{}}}
-	p.addStates()
-	ofNodes, ofContainers := p.builtinRules()
-	p.add(slices.Concat(p.hardwareAndAlerts(), ofNodes)...)
-	for _, q := range ofContainers {
-		p.add(q)
-	}
+func newPlan(cfg *Config, env Env, at minutes, work nodeWork) plan {
+	p := planner{cfg: cfg, env: env, trusted: env.Evaluator.Recordings().Trusted(), plan: plan{at: at, omitted: map[string]string{}}}
+	p.addStates(work.states)
+	rules := p.builtinRules()
+	p.add(slices.Concat(p.hardwareAndAlerts(), rules.ofNodes)...)
+	p.addForNodes(rules.delegated, work.rules)
+	p.addForNodes(rules.ofContainers, work.all)
 	for queries := range slices.Chunk(p.trustedRules(), maxConcurrent) {
 		p.add(queries...)
 	}
@@ -92,49 +84,17 @@ func (p *planner) add(queries ...query) {
 	}
 }
 
-// addStates adds the series of kube-state-metrics, and the series of the rules that follow from one object.
-func (p *planner) addStates() {
-	names := map[state.Kind][]string{}
-	for _, f := range kubemetrics.Families() {
-		isSelected := !recording.IsRuleName(f.Name) || p.selects(f.Name)
-		if err := p.env.Fleet.Unrecorded(f.Kind); err != nil {
-			p.omitted[statesOf(f.Kind)] = err.Error()
-		} else if isSelected {
-			names[f.Kind] = append(names[f.Kind], f.Name)
+// addForNodes adds a part for each set of nodes, with the queries for some metrics that have the label node.
+func (p *planner) addForNodes(metrics []query, sets []nodeSet) {
+	for _, set := range sets {
+		queries := slices.Clone(metrics)
+		for i := range queries {
+			q := &queries[i]
+			q.text = model.Matchers{model.OneOf(model.NodeLabel, set.nodes)}.Selector(q.subject)
+			q.at = set.at
 		}
+		p.add(slices.DeleteFunc(queries, func(q query) bool { return q.since > q.at.Last })...)
 	}
-	for _, kind := range slices.Sorted(maps.Keys(names)) {
-		ofKind := model.Matchers{model.OneOf(model.NameLabel, names[kind])}
-		for _, slice := range slicesOf(kind, p.env.Nodes()) {
-			p.add(query{subject: statesOf(kind), text: ofKind.With(slice...).Selector("")})
-		}
-	}
-}
-
-func statesOf(kind state.Kind) string { return "the states of the kind " + string(kind) }
-
-const (
-	// nodesPerSlice is the number of nodes whose objects of one kind are read at a time. Their pods have about 50,000 series.
-	nodesPerSlice = 50
-	// lastCharacters end the names that Kubernetes generates, and the names of a StatefulSet's pods.
-	lastCharacters = "bcdfghjklmnpqrstvwxz2456789013"
-)
-
-// slicesOf returns conditions of which each series of a kind satisfies exactly one. They divide the objects by the last
-// character of their names.
-func slicesOf(kind state.Kind, nodes int) []model.Matchers {
-	label := map[state.Kind]string{state.KindPod: "pod", state.KindReplicaSet: "replicaset", state.KindJob: "job_name"}[kind]
-	n := min(nodes/nodesPerSlice, len(lastCharacters))
-	if label == "" || n <= 1 {
-		return []model.Matchers{nil}
-	}
-	endsWith := func(characters string) *labels.Matcher { return model.Matching(label, ".*["+characters+"]") }
-	all := []model.Matchers{{model.Not(endsWith(lastCharacters))}}
-	size := (len(lastCharacters) + n - 1) / n
-	for characters := range slices.Chunk([]byte(lastCharacters), size) {
-		all = append(all, model.Matchers{endsWith(string(characters))})
-	}
-	return all
 }
 
 // hardwareAndAlerts returns the queries for the nodes themselves, and for the alerts if they are on.

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,14 +68,19 @@ func (f *feed) read(ctx context.Context, p part) *content {
 }
 
 func (f *feed) readQuery(ctx context.Context, q query, team string, c *content) error {
-	matrix, result, err := f.evaluate(ctx, q, q.text)
+	q.at = cmp.Or(q.at, f.plan.at)
+	matrix, result, err := f.run(ctx, q)
 	if err != nil {
 		return err
 	}
 	defer result.Close()
-	continued, err := f.continuedByAgents(ctx, q, matrix)
+	others, err := f.continuedByAgents(ctx, q, matrix)
 	if err != nil {
 		return err
+	}
+	continued := make(map[labels.Labels][]engine.FPoint, len(others))
+	for _, s := range others {
+		continued[s.Metric] = s.Floats
 	}
 	all := make([]series, 0, len(matrix))
 	var bytes int
@@ -82,7 +88,7 @@ func (f *feed) readQuery(ctx context.Context, q query, team string, c *content) 
 		if team != "" && f.contradictsCluster(found.Metric) {
 			return errTeamLabel
 		}
-		s := newSeries(found, f.plan.minutes, continued[found.Metric])
+		s := newSeries(found, q.at, continued[found.Metric])
 		all = append(all, s)
 		bytes += s.bytes()
 	}
@@ -110,14 +116,23 @@ func (f *feed) contradictsCluster(l labels.Labels) bool {
 	return false
 }
 
-// evaluate evaluates an expression for the plan's minutes and for the minute before, which shows the series that have ended.
+// run returns the series of a query for its minutes and for the minute before, which shows the series that have ended.
+func (f *feed) run(ctx context.Context, q query) (engine.Matrix, *promql.Result, error) {
+	if q.states == nil {
+		return f.evaluate(ctx, q, q.text)
+	}
+	matrix, covered, err := f.readStates(ctx, *q.states, q.at)
+	return matrix, &promql.Result{Coverage: covered}, err
+}
+
+// evaluate is like run for an expression.
 func (f *feed) evaluate(ctx context.Context, q query, text string) (engine.Matrix, *promql.Result, error) {
 	options := promql.Options{Timeout: f.env.Evaluator.BulkTimeout(), MinShare: promql.AnyShare, Recordings: q.recordings, NoCache: true}
 	if options.Recordings == nil {
 		options.Recordings = new(recording.Set)
 	}
-	first := time.Unix(max(f.plan.first-minute, q.since), 0)
-	result, err := f.env.Evaluator.Range(ctx, text, first, time.Unix(f.plan.last, 0), time.Minute, options)
+	first := time.Unix(max(q.at.First-minute, q.since), 0)
+	result, err := f.env.Evaluator.Range(ctx, text, first, time.Unix(q.at.Last, 0), time.Minute, options)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -128,17 +143,15 @@ func (f *feed) evaluate(ctx context.Context, q query, text string) (engine.Matri
 	return matrix, result, nil
 }
 
-// continuedByAgents returns the points of the series in q.agentsSeries, if q has any series that ends.
-func (f *feed) continuedByAgents(ctx context.Context, q query, own engine.Matrix) (map[labels.Labels][]engine.FPoint, error) {
-	steps := int((f.plan.last-f.plan.first)/minute) + 2
-	mayEnd := func(s engine.Series) bool { return len(s.Floats) < steps }
-	if q.agentsSeries == "" || !slices.ContainsFunc(own, mayEnd) {
+// continuedByAgents returns the series that agents send and that may continue a series of q, if q has any series that ends.
+func (f *feed) continuedByAgents(ctx context.Context, q query, own engine.Matrix) (engine.Matrix, error) {
+	if q.states != nil {
+		return f.continuedOnNodes(ctx, *q.states, q.at, own)
+	}
+	ends := func(s engine.Series) bool { return hasEnd(s, q.at) }
+	if q.agentsSeries == "" || !slices.ContainsFunc(own, ends) {
 		return nil, nil
 	}
 	matrix, _, err := f.evaluate(ctx, q, q.agentsSeries)
-	points := make(map[labels.Labels][]engine.FPoint, len(matrix))
-	for _, s := range matrix {
-		points[s.Metric] = s.Floats
-	}
-	return points, err
+	return matrix, err
 }

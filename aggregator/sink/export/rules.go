@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 )
 
 // builtinWindow is the longest window of the built-in rules.
@@ -66,23 +67,28 @@ func (p *planner) selects(name string) bool {
 	return false
 }
 
-// builtinRules returns the queries for the metrics that the aggregator computes from samples and states.
-func (p *planner) builtinRules() (ofNodes, ofContainers []query) {
+// builtinQueries has the queries for the metrics that are computed from samples and states.
+type builtinQueries struct {
+	ofNodes []query
+	// These have a series for each container or pod. Agents can send those that are delegated.
+	ofContainers, delegated []query
+}
+
+func (p *planner) builtinRules() (all builtinQueries) {
+	delegated := delegation.ContainerRules.Metrics(true)
 	for _, name := range catalog.ComputedByAggregator() {
-		if !p.selects(name) {
-			continue
-		}
 		q := query{subject: name, text: named(name)}
-		if !p.limitToHistory(&q, builtinWindow) {
-			continue
-		}
-		if isOfContainers(name) {
-			ofContainers = append(ofContainers, q)
-		} else {
-			ofNodes = append(ofNodes, q)
+		switch {
+		case !p.selects(name), !p.limitToHistory(&q, builtinWindow):
+		case slices.Contains(delegated, name):
+			all.delegated = append(all.delegated, q)
+		case isOfContainers(name):
+			all.ofContainers = append(all.ofContainers, q)
+		default:
+			all.ofNodes = append(all.ofNodes, q)
 		}
 	}
-	return ofNodes, ofContainers
+	return all
 }
 
 // trustedRules returns a query for each name of the users' trusted rules.
@@ -158,16 +164,16 @@ func (p *planner) limitToInputs(q *query, name, namespace string) bool {
 // keep the wrong value for good. It reports whether any minute remains, and otherwise lists the rule as omitted.
 func (p *planner) limitToHistory(q *query, window time.Duration) bool {
 	seconds := int64(window / time.Second)
-	begin := p.env.Fleet.KnownSince(p.first - minute - seconds)
+	begin := p.env.Fleet.KnownSince(p.at.First - minute - seconds)
 	if begin == 0 {
 		return true
 	}
-	q.since = nextMinute(begin + seconds)
+	q.since = delegation.NextMinute(begin + seconds)
 	fitsNow := p.env.Fleet.KnownSince(time.Now().Unix()-2*minute-seconds) == 0
-	if fitsNow && q.since > p.first {
+	if fitsNow && q.since > p.at.First {
 		p.lacksRules = true
 	}
-	if q.since <= p.last {
+	if q.since <= p.at.Last {
 		return true
 	}
 	why := "the history is still too short for it"

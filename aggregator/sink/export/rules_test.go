@@ -1,6 +1,7 @@
 package export
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -11,6 +12,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/sink/senders"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -18,6 +23,14 @@ import (
 type history int64
 
 func (history) Unrecorded(state.Kind) error { return nil }
+
+func (history) NodesIn(context.Context, period.Period, time.Duration) ([]string, error) {
+	return []string{"node-1"}, nil
+}
+
+func (history) States(context.Context, states.Query, time.Duration, func(string, []byte) error) (coverage.Coverage, error) {
+	return coverage.Coverage{}, nil
+}
 
 func (h history) KnownSince(from int64) int64 {
 	if int64(h) > from {
@@ -39,7 +52,9 @@ func envWith(age time.Duration, rules ...recording.Rule) Env {
 		Resolution: cfg.Resolution,
 		Evaluator:  promql.New(cfg, nil, slog.New(slog.DiscardHandler)),
 		Fleet:      history(time.Now().Add(-age).Unix()),
-		Nodes:      func() int { return 3 },
+		Count:      func(state.Kind, string) int { return 3 },
+		Senders:    senders.New(nil),
+		Poll:       func(context.Context) {},
 		Ready:      func() error { return nil },
 	}
 }
@@ -47,7 +62,7 @@ func envWith(age time.Duration, rules ...recording.Rule) Env {
 // lastMinutes returns n minutes that end now, which is a full minute when a bubble starts.
 func lastMinutes(n int64) minutes {
 	now := time.Now().Unix()
-	return minutes{first: now - (n-1)*minute, last: now}
+	return minutes{First: now - (n-1)*minute, Last: now}
 }
 
 func (p *plan) has(subject string) bool {
@@ -84,7 +99,7 @@ func TestWhichRulesAreExported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPlan(&c.cfg, envWith(time.Hour, rules...), lastMinutes(1))
+				p := newPlan(&c.cfg, envWith(time.Hour, rules...), lastMinutes(1), nodeWork{})
 				if want := c.wantOmitted == ""; p.has(c.subject) != want {
 					t.Errorf("it is exported: %t, want %t", p.has(c.subject), want)
 				}
@@ -112,11 +127,11 @@ func TestRuleIsLimitedToHistory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := planner{env: envWith(c.historyAge), plan: plan{minutes: lastMinutes(10), omitted: map[string]string{}}}
+				p := planner{env: envWith(c.historyAge), plan: plan{at: lastMinutes(10), omitted: map[string]string{}}}
 				var q query
 				var got int64
 				if p.limitToHistory(&q, window) {
-					got = (p.last-max(q.since, p.first))/minute + 1
+					got = (p.at.Last-max(q.since, p.at.First))/minute + 1
 				}
 				if got != c.wantMinutes {
 					t.Errorf("%d minutes are evaluated, want %d", got, c.wantMinutes)

@@ -7,6 +7,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	engine "github.com/prometheus/prometheus/promql"
+
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 )
 
 // A timeline has a character for each minute from 0 to 4: a digit for a value, x for a stale marker, or - for no point.
@@ -39,7 +41,7 @@ func timelineOf(t *testing.T, s series) timeline {
 
 func TestStaleMarkersOfSeries(t *testing.T) {
 	// Minute 0 belongs to the previous batch.
-	at := minutes{first: minute, last: 4 * minute}
+	at := minutes{First: minute, Last: 4 * minute}
 	for name, c := range map[string]struct{ found, continued, want timeline }{
 		"goes on":                     {found: "12345", want: "-2345"},
 		"begins":                      {found: "---45", want: "---45"},
@@ -61,7 +63,7 @@ func TestStaleMarkersOfSeries(t *testing.T) {
 
 // The sender splits a request that is too large at any second. Each minute must then be in one half.
 func TestSeriesWithinRange(t *testing.T) {
-	whole := constant(labels.EmptyLabels(), 1, minutes{first: minute, last: 3 * minute})
+	whole := constant(labels.EmptyLabels(), 1, minutes{First: minute, Last: 3 * minute})
 	for name, c := range map[string]struct {
 		from, to int64
 		want     timeline
@@ -72,7 +74,7 @@ func TestSeriesWithinRange(t *testing.T) {
 		"no full minute":      {61, 119, "-----"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := timelineOf(t, whole.within(minutesIn(c.from, c.to))); got != c.want {
+			if got := timelineOf(t, whole.within(delegation.MinutesIn(c.from, c.to))); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})

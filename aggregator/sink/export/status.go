@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 )
 
 // maxDelay is the delay above which RollcallExportBehind begins to hold.
@@ -83,7 +84,7 @@ func (e *Exporter) status() status {
 		problem("The last export was incomplete: %s.", doc.Incomplete)
 	}
 	now := time.Now().Unix()
-	omitted := newPlan(&e.cfg, e.env, minutesIn(now-2*minute, now-minute)).omitted
+	omitted := newPlan(&e.cfg, e.env, delegation.MinutesIn(now-2*minute, now-minute), nodeWork{}).omitted
 	if t := e.term.Load(); t != nil {
 		s.Progress = new(t.sender.Report("Exporting", &s.Problems))
 		last := t.feed.outcome()

@@ -50,6 +50,8 @@ const (
 	CanAbridge
 	// CanReportCapacity means that an agent with CanRecord runs the operations of package capacity.
 	CanReportCapacity
+	// CanReportRemoteWrite means that the agent's remote write is on, and that it responds to the attachment of package delegation.
+	CanReportRemoteWrite
 )
 
 // Has reports whether c includes every capability in want.

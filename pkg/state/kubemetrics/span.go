@@ -18,6 +18,16 @@ type Series struct {
 	Spans []Span
 }
 
+// At returns the value at a time in Unix seconds, if the series has one then.
+func (s *Series) At(t int64) (value float64, ok bool) {
+	for _, span := range s.Spans {
+		if span.From <= t && t < span.To {
+			return span.Value, true
+		}
+	}
+	return 0, false
+}
+
 // A Span is a period in which a series has one value.
 type Span struct {
 	period.Period

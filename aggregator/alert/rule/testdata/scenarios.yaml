@@ -660,6 +660,7 @@
     rollcall_retention_need_ratio{limit="series"} 2x59
     rollcall_sink_failing{sink="sql"} 1x59 0x120
     rollcall_export_delay_seconds 60+60x59 60x120
+    rollcall_remote_write_late_nodes{sink="remote-write"} 2x59 0x120
     rollcall_rules_failing 2x59 0x120
     rollcall_rule_sources_failing 1x59 0x120
     rollcall_rules_not_evaluated{namespace="shop", kind="PrometheusRule", name="web"} 1x29 2x29
@@ -670,6 +671,7 @@
   - 'RollcallRetentionAtRisk{limit="series"} 15-90'
   - 'RollcallSinkFailing{sink="sql"} 15-65'
   - 'RollcallExportBehind{} 25-65'
+  - 'RollcallExportBehind{sink="remote-write"} 15-65'
   - 'RollcallRulesFailing{} 15-65'
   - 'RollcallRulesNotLoaded{} 15-60'
   - 'RollcallRulesNotEvaluated{kind="PrometheusRule", name="web", namespace="shop"} 15-65'

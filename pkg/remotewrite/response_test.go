@@ -1,0 +1,83 @@
+package remotewrite
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/remotewritetest"
+)
+
+// These responses do not come from a store, or the store has kept nothing.
+func TestRefusalLosesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		status int
+		text   string
+	}{
+		"expired certificate at nginx": {400, "<html>\r\n<head><title>400 The SSL certificate error</title></head></html>"},
+		"sign-on page":                 {200, "<!DOCTYPE html><title>Sign in</title>"},
+		"no TLS":                       {400, "Client sent an HTTP request to an HTTPS server."},
+		"limit of the rate":            {429, "ingestion rate limit (6666) exceeded while adding 499 samples"},
+		"limit of series in Thanos":    {429, "tenant is above active series limit"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, store := newNode(t, time.Minute), remotewritetest.NewStore()
+				n.sample()
+				s, stop := n.start(store, io.Discard)
+				defer stop()
+				n.live(time.Minute)
+				store.SetFault(func(*http.Request) (*http.Response, error) { return remotewritetest.Response(c.status, c.text), nil })
+				n.live(5 * time.Minute)
+				if s.ErrFor(time.Minute) == nil {
+					t.Error("no error is reported")
+				}
+				store.SetFault(nil)
+				n.live(10 * time.Minute)
+				store.Check(t, n.want)
+			})
+		})
+	}
+}
+
+func TestStoreAtLimitOfSeriesGetsKnownSeries(t *testing.T) {
+	for _, text := range []string{
+		"the write request has been rejected because the tenant exceeded the active series limit (err-mimir-max-active-series)",
+		"user=1: per-user series limit (local limit: 0 global limit: 3000000) exceeded",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, store := newNode(t, time.Minute), remotewritetest.NewStore()
+			n.sample()
+			s, stop := n.start(store, io.Discard)
+			defer stop()
+			n.live(time.Minute)
+			store.SetFault(func(r *http.Request) (*http.Response, error) {
+				_, err := store.Take(r) //nolint:bodyclose // It is in memory.
+				return remotewritetest.Response(http.StatusTooManyRequests, text), err
+			})
+			n.live(5 * time.Minute)
+			store.Check(t, n.want)
+			if problems := strings.Join(reportOf(s).Problems, " "); !strings.Contains(problems, "Raise its limit of active series") {
+				t.Errorf("the problems are %q", problems)
+			}
+		})
+	}
+}
+
+func TestLimitOfBackfillEndsRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newNode(t, time.Minute), remotewritetest.NewStore()
+		n.sample()
+		s, stop := n.start(store, io.Discard, func(s *Sender) { s.limits.max = 60 })
+		defer stop()
+		n.live(time.Minute)
+		store.SetFault(func(*http.Request) (*http.Response, error) { return nil, remotewritetest.ErrDown })
+		n.live(10 * time.Minute)
+		if _, backlog := s.Position(); backlog > 300 {
+			t.Errorf("the sender still retries samples that are %d s old", backlog)
+		}
+	})
+}

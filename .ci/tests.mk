@@ -132,7 +132,7 @@ test-long: ### run the other tests whose names end in _Slow
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
 # TestIncident runs alone. It compares scrapes with those of Prometheus, and both time out on a starved API server.
-CLUSTER_TESTS      := TestIncident TestRollcall TestMetricsAPI TestAlerts TestRecipes
+CLUSTER_TESTS      := TestIncident TestAlerts TestRecipes TestRollcall TestMetricsAPI
 RARE_CLUSTER_TESTS := TestHelm TestChart TestSmallRecipes TestLongRetention TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 UPDATE_TESTS       := TestUpdateFromRelease TestUpdateWithHostPath
 IN_LANES            = $(MAKE) --no-print-directory --keep-going -j $(CLUSTERS)

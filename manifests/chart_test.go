@@ -235,7 +235,7 @@ aggregator:
   serviceAccount: {annotations: {g: h}}
   service: {annotations: {i: j}}
 metricsApi: {enabled: true, port: 10443, tlsSecret: my-serving-certificate, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
-customMetrics: {enabled: true, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
+customMetrics: {enabled: true, listNames: false, window: 5m, apiService: {annotations: {t: u}, takeOver: true}}
 externalMetrics: {enabled: true, apiService: {annotations: {v: w}, takeOver: true}}
 ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
 httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], timeouts: {request: 150s}, annotations: {r: s}, unauthenticated: true}
@@ -252,11 +252,12 @@ alerts:
   rules: [{name: mine, rules: [{alert: Down, expr: up == 0}]}]
   rulesConfigMap: my-rules
   prometheusRules: true
+  ruleSelector: {matchLabels: {release: stack}}
   trustedNamespaces: [monitoring]
   labels: {cluster: prod}
   externalURL: https://rollcall.example.com
 database: {secret: my-database, dashboard: true}
-remoteWrite: {secret: my-store, allSources: true, kubePrometheusLabels: true, export: {enabled: true, rules: all, teamRules: true}}
+remoteWrite: {secret: my-store, allSources: true, kubePrometheusLabels: true, drop: [up], export: {enabled: true, rules: all, teamRules: true}}
 grafana: {enabled: true, namespace: graphs}
 discovery: true
 `
@@ -344,7 +345,7 @@ func read(t *testing.T, text string) (values map[string]any) {
 
 // whole are values that the API server knows, and of which the chart looks at no part.
 var whole = []string{
-	"additionalLabels", "affinity", "annotations", "commonLabels", "labels", "limits", "nodeSelector", "podAnnotations", "podLabels",
+	"ruleSelector", "additionalLabels", "affinity", "annotations", "commonLabels", "labels", "limits", "nodeSelector", "podAnnotations", "podLabels",
 	"podSecurityContext", "requests", "securityContext", "timeouts", "updateStrategy",
 }
 

@@ -41,13 +41,14 @@ func TestExportValues_Slow(t *testing.T) {
 // The recipe needs nothing but the Secret: agents send every source that they collect.
 func TestLongHistoryRecipe_Slow(t *testing.T) {
 	t.Parallel()
+	const drop = `--remote-write-drop={__name__=~"kube_.+_labels"}`
 	all := rendered(t, readRecipe(t, "long-history-values.yaml"))
 	for object, want := range map[string][]string{
 		"DaemonSet rollcall/rollcall-agent": {
 			"--sources=proc", "--sources=host", "--sources=cadvisor,kubelet", "--scrape",
-			"--remote-write-sources=proc,host,cadvisor,kubelet,scrape", "--kube-prometheus-labels", "name: rollcall-remote-write",
+			"--remote-write-sources=proc,host,cadvisor,kubelet,scrape", "--kube-prometheus-labels", "name: rollcall-remote-write", drop,
 		},
-		aggregators: {"--export", "--alerts", "--watch-pods", "name: rollcall-remote-write"},
+		aggregators: {"--export", "--alerts", "--watch-pods", "name: rollcall-remote-write", drop},
 	} {
 		for _, line := range want {
 			if !strings.Contains(text(t, all[object]), line+"\n") {

@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -8,6 +9,16 @@ import (
 )
 
 const agentRole = "ClusterRole /rollcall-agent"
+
+// sortVolumes sorts the volumes and the mounts of a workload, whose order follows that of the components.
+func sortVolumes(workload map[string]any) {
+	byName := func(a, b any) int { return strings.Compare(fmt.Sprint(field(a, "name")), fmt.Sprint(field(b, "name"))) }
+	pod := field(workload, "spec", "template", "spec")
+	slices.SortFunc(listAt(pod, "volumes"), byName)
+	for _, container := range listAt(pod, "containers") {
+		slices.SortFunc(listAt(container, "volumeMounts"), byName)
+	}
+}
 
 // The components for sources work in any order, and with the others that change pods.
 func TestSourcesCombine_Slow(t *testing.T) {
@@ -22,6 +33,8 @@ func TestSourcesCombine_Slow(t *testing.T) {
 			c.components + " node-host kubelet-metrics no-node-proc",
 		} {
 			got := parse(t, kustomize(t, components))
+			sortVolumes(got[agents])
+			sortVolumes(want[agents])
 			for _, key := range []string{agents, agentRole, "Namespace /rollcall"} {
 				if !reflect.DeepEqual(got[key], want[key]) {
 					t.Errorf("%s: %s is\n%s\nand in the chart\n%s", components, key, text(t, got[key]), text(t, want[key]))

@@ -59,7 +59,11 @@ func TestAlerts(t *testing.T) {
 	// A cordon would suppress the alert about the node.
 	d.kubectl(nil, "taint", "node", d.doomed.Name, "doomed=true:NoSchedule")
 	d.kubectl(nil, "label", "node", d.doomed.Name, "doomed=true")
-	d.helmUpgrade("--install --create-namespace --set image.registry=rollcall.test,image.tag=" + oldTag +
+	d.kubectl(nil, "create", "namespace", rollcall)
+	store := d.startStore("19091")
+	// These two sources would raise alerts about the machine that runs the test.
+	longHistory := " --values " + d.manifests() + "/recipes/long-history-values.yaml --set sources.host=false,sources.kubeletMetrics=false"
+	d.helmUpgrade("--install --set image.registry=rollcall.test,image.tag=" + oldTag + longHistory +
 		" --set alerts.prometheusRules=true,metricsApi.enabled=true,customMetrics.enabled=true --values " + d.shortenAlerts() +
 		" --set 'alerts.alertmanagers={" + d.startAlertmanager(routed) + "}'")
 	d.enableAlerts(direct)
@@ -113,6 +117,9 @@ func TestAlerts(t *testing.T) {
 	}
 	d.outage()
 	d.neglect()
+	d.awaitInStore(store, `count(kube_pod_info{cluster="test", pod="queue"})`, 1)
+	d.awaitInStore(store, `count(kube_node_info{cluster="test"})`, len(c.Nodes))
+	d.awaitInStore(store, `count(last_over_time(kube_node_labels[1h])) or vector(0)`, 0)
 }
 
 // A drill is a cluster whose aggregators are killed in turn while the test waits for messages.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -20,7 +21,7 @@ type stores struct {
 	prometheus *promtest.Server
 }
 
-// stores starts them, and creates the Secrets that docs/sql.md and docs/remote-write.md name.
+// stores starts them, and creates the Secrets that docs/sql.md and docs/long-history.md name.
 func (f *fleet) stores() *stores {
 	f.Helper()
 	database, err := sqltest.MariaDB("--bind-address=0.0.0.0")
@@ -28,11 +29,6 @@ func (f *fleet) stores() *stores {
 		f.Fatal(err)
 	}
 	f.Cleanup(func() { f.close(database.Close) })
-	prometheus, err := promtest.New(net.JoinHostPort(cluster.HostAddress, "19090"), "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Cleanup(func() { f.close(prometheus.Close) })
 	const password = `it's "50 %" $HOME\n #1`
 	db := database.Open("")
 	defer db.Close()
@@ -48,9 +44,20 @@ func (f *fleet) stores() *stores {
 	f.kubectl(nil, "create", "secret", "generic", "rollcall-database", "--namespace", rollcall,
 		"--from-literal=DB_HOST="+cluster.HostAddress, "--from-literal=DB_PORT="+strconv.Itoa(database.Port),
 		"--from-literal=DB_USER=rollcall", "--from-literal=DB_PASSWORD="+password)
+	return &stores{database, f.startStore("19090")}
+}
+
+// startStore starts a Prometheus that receives remote write, and creates the Secret for it.
+func (f *fleet) startStore(port string) *promtest.Server {
+	f.Helper()
+	prometheus, err := promtest.New(net.JoinHostPort(cluster.HostAddress, port), "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Cleanup(func() { f.close(prometheus.Close) })
 	f.kubectl(nil, "create", "secret", "generic", "rollcall-remote-write", "--namespace", rollcall,
 		"--from-literal=REMOTE_WRITE_URL="+prometheus.URL+"/api/v1/write", "--from-literal=REMOTE_WRITE_LABELS=cluster=test")
-	return &stores{database, prometheus}
+	return prometheus
 }
 
 func (f *fleet) close(end func() error) {
@@ -72,8 +79,14 @@ func (f *fleet) filled(s *stores) {
 		}
 		return err
 	})
-	f.eventually("samples of all nodes", func(ctx context.Context) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.prometheus.URL+"/api/v1/query?query="+`count(node_cpu_usage_seconds_total{cluster="test"})`, nil)
+	f.awaitInStore(s.prometheus, `count(node_cpu_usage_seconds_total{cluster="test"})`, len(f.c.Nodes))
+}
+
+// awaitInStore waits until a query in a store has one value.
+func (f *fleet) awaitInStore(store *promtest.Server, query string, want int) {
+	f.Helper()
+	f.eventually(fmt.Sprint("in the store, ", query, " is ", want), func(ctx context.Context) error {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, store.URL+"/api/v1/query?query="+url.QueryEscape(query), nil)
 		if err != nil {
 			return err
 		}
@@ -89,8 +102,8 @@ func (f *fleet) filled(s *stores) {
 		if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
 			return err
 		}
-		if r := answer.Data.Result; len(r) != 1 || r[0].Value[1] != strconv.Itoa(len(f.c.Nodes)) {
-			return fmt.Errorf("samples of %v", r)
+		if r := answer.Data.Result; len(r) != 1 || r[0].Value[1] != strconv.Itoa(want) {
+			return fmt.Errorf("it is %v", r)
 		}
 		return nil
 	})

@@ -463,7 +463,7 @@ database: &database
 # Send every sample to Mimir, Thanos, VictoriaMetrics, Cortex or Prometheus.
 remoteWrite: &remoteWrite
   # A Secret with REMOTE_WRITE_URL and, optionally, credentials and limits for backfill, see
-  # docs/remote-write.md. Default: none
+  # docs/long-history.md. Default: none
   secret: ""
   # Also send the sources proc and host, whatever REMOTE_WRITE_SOURCES says. Leave it off if the store gets
   # node_exporter's series.
@@ -471,6 +471,8 @@ remoteWrite: &remoteWrite
   # Add the labels that the dashboards and rules of kube-prometheus-stack select to the agents' series, also
   # where a Prometheus scrapes them. This starts a new set of series.
   kubePrometheusLabels: false
+  # Selectors of series that the store does not get, such as '{__name__=~"go_.+"}'. Rollcall itself keeps them.
+  drop: []
   export:
     # One aggregator also sends kube_*, ALERTS, up and recorded series, with the same Secret. First turn off
     # a kube-state-metrics whose series reach the store. See docs/long-history.md.

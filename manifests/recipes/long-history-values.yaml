@@ -7,6 +7,8 @@ remoteWrite:
   secret: rollcall-remote-write
   allSources: true
   kubePrometheusLabels: true
+  # These copy all labels of an object, which can exceed a store's limit of 30 labels. A list of your own replaces this one.
+  drop: ['{__name__=~"kube_.+_labels"}']
   # kube_*, ALERTS, up and recorded series.
   export:
     enabled: true

@@ -6,6 +6,7 @@
 {{- $disk := include "rollcall.disk" . | fromYaml }}
 {{- $scrape := .Values.scrape }}
 # manifests/base/agent.yaml explains the fixed settings.
+{{- $environment := dict "remoteWrite" .Values.remoteWrite.secret "extraEnv" .Values.agent.extraEnv }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -153,6 +154,9 @@ spec:
         {{- if .Values.remoteWrite.kubePrometheusLabels }}
         - --kube-prometheus-labels
         {{- end }}
+        {{- range .Values.remoteWrite.drop }}
+        - {{ print "--remote-write-drop=" . | quote }}
+        {{- end }}
         {{- with .Values.agent.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -242,6 +246,9 @@ spec:
           mountPath: /var/run/kubelet-ca
           readOnly: true
         {{- end }}
+        {{- with include "rollcall.environmentMounts" $environment }}
+        {{- trim . | nindent 8 }}
+        {{- end }}
         {{- with .Values.agent.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -299,6 +306,9 @@ spec:
           items:
           - key: ca.crt
             path: ca.crt
+      {{- end }}
+      {{- with include "rollcall.environmentVolumes" $environment }}
+      {{- trim . | nindent 6 }}
       {{- end }}
       {{- with .Values.agent.extraVolumes }}
       {{- toYaml . | nindent 6 }}

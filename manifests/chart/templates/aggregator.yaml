@@ -11,7 +11,9 @@
 {{- $exportSecret := and $export.enabled .Values.remoteWrite.secret }}
 {{- $alertmanagerHeaders := and $alerts.alertmanagers $alerts.alertmanagerHeadersSecret }}
 {{- $tlsSecret := and (include "rollcall.authenticatedPort" .) .Values.metricsApi.tlsSecret }}
-{{- $volumes := or $kubeletCA $tlsSecret $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
+{{- $environment := dict "database" .Values.database.secret "remoteWrite" $exportSecret "extraEnv" .Values.aggregator.extraEnv }}
+{{- $environmentVolumes := include "rollcall.environmentVolumes" $environment }}
+{{- $volumes := or $environmentVolumes $kubeletCA $tlsSecret $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -230,6 +232,9 @@ spec:
         {{- if $export.teamRules }}
         - --export-team-rules
         {{- end }}
+        {{- range .Values.remoteWrite.drop }}
+        - {{ print "--remote-write-drop=" . | quote }}
+        {{- end }}
         {{- end }}
         {{- with .Values.aggregator.requestTimeout }}
         - --request-timeout={{ . }}
@@ -353,6 +358,9 @@ spec:
           mountPath: /etc/rollcall/chart-rules
           readOnly: true
         {{- end }}
+        {{- with include "rollcall.environmentMounts" $environment }}
+        {{- trim . | nindent 8 }}
+        {{- end }}
         {{- with .Values.aggregator.extraVolumeMounts }}
           {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -395,6 +403,9 @@ spec:
       - name: chart-rules
         configMap:
           name: rollcall-chart-rules
+      {{- end }}
+      {{- with $environmentVolumes }}
+      {{- trim . | nindent 6 }}
       {{- end }}
       {{- with .Values.aggregator.extraVolumes }}
         {{- toYaml . | nindent 6 }}

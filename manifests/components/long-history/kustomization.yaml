@@ -41,3 +41,27 @@ patches:
       - secretRef:
           name: rollcall-remote-write
           optional: true
+# The kubelet keeps only a mounted Secret, which it needs to restart a container while the API server is down.
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata:
+      name: rollcall-aggregator
+    spec:
+      template:
+        spec:
+          containers:
+          - name: aggregator
+            volumeMounts:
+            - name: remote-write
+              mountPath: /var/run/rollcall-remote-write
+              readOnly: true
+          volumes:
+          - name: remote-write
+            secret:
+              secretName: rollcall-remote-write
+              optional: true

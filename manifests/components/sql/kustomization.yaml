@@ -19,3 +19,27 @@ patches:
       value:
       - secretRef:
           name: rollcall-database
+# The kubelet keeps only a mounted Secret, which it needs to restart a container while the API server is down.
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata:
+      name: rollcall-aggregator
+    spec:
+      template:
+        spec:
+          containers:
+          - name: aggregator
+            volumeMounts:
+            - name: database
+              mountPath: /var/run/rollcall-database
+              readOnly: true
+          volumes:
+          - name: database
+            secret:
+              secretName: rollcall-database
+              optional: true

@@ -147,6 +147,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 		fleet.ExtraMemory = 240 << 20
 		fleet.Sources = true
 		fleet.ShareParsing = true
+		fleet.ClaimExport = c.keepNodes > 0
 	}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {

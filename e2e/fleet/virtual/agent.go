@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -81,9 +82,18 @@ func newAgent(c *Config, all histories, node int, log *slog.Logger) (*agent, err
 		scrapes.register(mux)
 		cfg.Confirm = scrapes.apply
 	}
+	if c.ClaimExport {
+		cfg.RemoteWrite = claimExport
+	}
 	mux.Handle("/", peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{}))
 	a.peer = mux
 	return a, nil
+}
+
+// claimExport responds as an agent does that has always sent its part of the export.
+func claimExport(r delegation.Request) delegation.Report {
+	claim := delegation.Claim{Since: delegation.Minute, Sent: delegation.NextMinute(r.Time) - delegation.Minute}
+	return delegation.Report{Key: r.Key, Claims: map[delegation.Job]delegation.Claim{delegation.PodStates: claim, delegation.ContainerRules: claim}}
 }
 
 // nowhere is a registry that keeps nothing: metrics of thousands of agents

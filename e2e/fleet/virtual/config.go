@@ -55,6 +55,8 @@ type Config struct {
 	// Sources gives the agents made-up series: those of the sources that the built-in alerts read, and those
 	// of each [Endpoint]. Their change logs then reach back as far as their samples.
 	Sources bool
+	// ClaimExport makes the agents claim their jobs of the export, and report them as done. They send nothing.
+	ClaimExport bool
 	// ShareParsing lets the agents decode equal requests of rules only once. An agent then never lacks the text of a standing
 	// operation that another has received.
 	ShareParsing bool

@@ -89,6 +89,9 @@ func (f *Fleet) Start(ctx context.Context) error {
 	if f.cfg.Sources {
 		capabilities |= roster.CanServeSeries | roster.CanServeScraped
 	}
+	if f.cfg.ClaimExport {
+		capabilities |= roster.CanReportRemoteWrite
+	}
 	who := make([]crowd.Member, len(f.agents))
 	for i, a := range f.agents {
 		who[i] = crowd.Member{

@@ -5,15 +5,11 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite"
 	"github.com/rollcall-metrics/rollcall/pkg/remotewrite/delegation"
 )
-
-// reportAfter is how long a failure must last to be reported. Among thousands of agents, some request has always just failed.
-const reportAfter = 45 * time.Second
 
 // An assignment is a request of the aggregator that exports, whose key the agent has accepted.
 type assignment struct {
@@ -55,14 +51,14 @@ func (s *Sender) Exchange(r delegation.Request) delegation.Report {
 		report.Key = a.Key
 		report.Claims = map[delegation.Job]delegation.Claim{}
 	}
-	err := s.summary.ErrFor(reportAfter)
+	err := s.summary.Trouble()
 	_, report.BacklogSeconds = s.summary.Position()
 	for _, name := range slices.Sorted(maps.Keys(s.followers)) {
 		f := s.followers[name]
 		sent, backlog := f.Position()
-		err = cmp.Or(err, f.ErrFor(reportAfter))
+		err = cmp.Or(err, f.Trouble())
 		report.BacklogSeconds = max(report.BacklogSeconds, backlog)
-		if report.Key != "" && f.job != nil && f.job.isClaimed() {
+		if report.Key != "" && f.job != nil && f.job.isClaimed() && !f.CannotRead() {
 			report.Claims[f.job.job] = f.job.claim(sent)
 		}
 	}

@@ -49,13 +49,11 @@ type runningPods struct {
 	pods map[model.PodRef]bool // without UIDs
 	// earlier, if not nil, has the only pods whose series may end.
 	earlier map[model.PodRef]bool
-	// silentSince is the time from which a series must have no point, in Unix seconds.
-	silentSince int64
 }
 
 func runningPodsOf(h History) runningPods {
 	slot, scrape, _ := h.Latest()
-	r := runningPods{slot: slot, silentSince: slot, pods: map[model.PodRef]bool{}}
+	r := runningPods{slot: slot, pods: map[model.PodRef]bool{}}
 	for _, g := range scrape.Groups {
 		if g.Pod.Name != "" {
 			r.pods[model.PodRef{Namespace: g.Pod.Namespace, Name: g.Pod.Name}] = true
@@ -75,7 +73,7 @@ func runningAfterStart(ctx context.Context, h History, start int64) runningPods 
 	if err != nil || r.slot < start { // The summary's sender reports the error.
 		return runningPods{}
 	}
-	r.silentSince = start
+	r.slot = start
 	r.earlier = map[model.PodRef]bool{}
 	for _, pod := range earlier {
 		r.earlier[model.PodRef{Namespace: pod.Namespace, Name: pod.Name}] = true
@@ -94,7 +92,7 @@ func (r runningPods) hasEnded(s *labelled.Series) bool {
 		return false
 	}
 	last := s.Points[len(s.Points)-1]
-	return !last.IsStale() && last.T < r.silentSince*1000
+	return !last.IsStale() && last.T < r.slot*1000
 }
 
 // unsentPoints returns the points of a series that are due in a range, in Unix seconds. These include

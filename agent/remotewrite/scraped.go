@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -22,8 +21,6 @@ const scrapedShards = 64
 // are shards by a hash of the labels. Stored marks name them by their numbers, in two digits.
 type scrapedFeed struct {
 	*sourceFeed
-	// started is when the agent began, in Unix seconds.
-	started int64
 
 	// shards holds the series of the period loaded, from one pass over the store, until the last shard is added.
 	shards [][]scrapedSeries
@@ -41,7 +38,7 @@ type scrapedSeries struct {
 }
 
 func newScrapedFeed(a Agent, external map[string]string, h History, early *earlySamples) *scrapedFeed {
-	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, h, early), started: time.Now().Unix()}
+	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external, h, early)}
 	for i := range scrapedShards {
 		// The stored position has the shard as the group's name.
 		f.metrics = append(f.metrics, remotewrite.Group{Name: fmt.Sprintf("%02d", i)})

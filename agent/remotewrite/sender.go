@@ -83,7 +83,7 @@ func New(cfg remotewrite.Config, a Agent, h History, log *slog.Logger, reg prome
 	}))
 	sourceMetrics := newSourceMetrics(reg)
 	for _, source := range s.selectSources() {
-		s.addFollower(string(source), s.newSourceFeed(source, h), sourceMetrics.of(string(source), metrics))
+		s.addFollower(string(source), remotewrite.Options{Feed: s.newSourceFeed(source, h), Metrics: sourceMetrics.of(string(source), metrics)})
 	}
 	if a.Changes != nil {
 		s.addJob(delegation.PodStates, &podStates{node: a.Node, changes: a.Changes}, sourceMetrics.of(string(delegation.PodStates), metrics))
@@ -141,18 +141,18 @@ func (s *Sender) newSourceFeed(source labelled.Source, h History) remotewrite.La
 
 func (s *Sender) addJob(job delegation.Job, source jobSource, metrics *remotewrite.Metrics) {
 	feed := &jobFeed{job: job, source: source, assignments: s.assignments, external: s.cfg.Labels.Values}
-	f := s.addFollower(string(job), feed, metrics)
+	// Together, the two jobs have the rate at which an aggregator would send their series.
+	f := s.addFollower(string(job), remotewrite.Options{Feed: feed, Metrics: metrics, OwnRate: 0.5})
 	f.job = feed
 	feed.loadMark = func() (remotewrite.Mark, error) { return f.file.Load(s.id) }
 }
 
-func (s *Sender) addFollower(name string, feed remotewrite.Feed, metrics *remotewrite.Metrics) *follower {
+func (s *Sender) addFollower(name string, o remotewrite.Options) *follower {
 	file := newMarkFile(s.agent.Dir, followerMarkName(name))
-	offset := (s.agent.offset() + s.agent.Resolution/2) % s.agent.Resolution // apart from the summary's request
-	sender := s.summary.AddFollower(s.complete(remotewrite.Options{
-		Feed: feed, Marks: file, Metrics: metrics, Logger: s.log.With("source", name), Offset: offset,
-	}))
-	s.followers[name] = &follower{Sender: sender, file: file}
+	o.Marks = file
+	o.Logger = s.log.With("source", name)
+	o.Offset = (s.agent.offset() + s.agent.Resolution/2) % s.agent.Resolution // apart from the summary's request
+	s.followers[name] = &follower{Sender: s.summary.AddFollower(s.complete(o)), file: file}
 	return s.followers[name]
 }
 

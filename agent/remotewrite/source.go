@@ -33,6 +33,9 @@ type sourceFeed struct {
 	// newest is the last result of Newest. ahead extends a batch that ends there to the present, and is otherwise zero.
 	newest int64
 	ahead  period.Period
+	// started is when the agent began, in Unix seconds.
+	started      int64
+	hasReadAhead bool
 
 	early   *earlySamples
 	history History
@@ -44,8 +47,9 @@ type sourceFeed struct {
 }
 
 func newSourceFeed(source labelled.Source, a Agent, external map[string]string, h History, early *earlySamples) *sourceFeed {
+	now := time.Now().Unix()
 	f := &sourceFeed{
-		reader: a.Series, source: source, external: external, since: time.Now().Unix(), history: h, early: early,
+		reader: a.Series, source: source, external: external, started: now, since: now, history: h, early: early,
 		target: exposition.Target{Node: a.Node, KubePrometheus: a.KubePrometheus},
 	}
 	for _, family := range labelled.Families() {
@@ -108,9 +112,19 @@ func (f *sourceFeed) Groups(_ context.Context, from, to int64) ([]remotewrite.Gr
 	f.early.prepare(from)
 	f.ahead = period.Period{}
 	if f.lag() > 0 && to >= f.newest {
-		f.ahead = period.Period{From: to, To: max(to, time.Now().Unix())}
+		f.ahead = period.Period{From: to, To: max(to, f.readableUntil())}
 	}
 	return slices.Clone(f.metrics), nil
+}
+
+// readableUntil returns the end of a batch that reads ahead. The first such batch ends at the agent's start. It may repeat what the
+// previous agent has sent, and a store may reject new samples together with the repeats.
+func (f *sourceFeed) readableUntil() int64 {
+	if !f.hasReadAhead {
+		f.hasReadAhead = true
+		return f.started
+	}
+	return time.Now().Unix()
 }
 
 func (f *sourceFeed) Add(ctx context.Context, r *remotewrite.Request, metric remotewrite.Group, from, to int64) error {

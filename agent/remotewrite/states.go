@@ -19,6 +19,9 @@ type ChangeLog interface {
 }
 
 // podStates is the [jobSource] of [delegation.PodStates].
+//
+// A gap in the log ends all series. If the node was cut off, and all aggregators crashed before they could deliver its changes,
+// these markers may contradict what one of them has sent.
 type podStates struct {
 	node    string
 	changes ChangeLog

@@ -106,8 +106,8 @@ func TestEchoedSecretsAreRemoved(t *testing.T) {
 		_, password, _ := r.BasicAuth()
 		http.Error(w, fmt.Sprintln("denied", password, r.Header.Get("Authorization"), r.Header.Get("X-Key"), r.URL), http.StatusUnauthorized)
 	})
-	err := connectTo(t, server, env{"URL": strings.TrimSpace(server["URL"]) + "?key=s3cret-1", "USERNAME": "me", "PASSWORD": "s3cret-2", "HEADERS": "X-Key=s3cret-3"})()
-	if want := "denied xxxxx Basic xxxxx xxxxx /push?xxxxx"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	err := connectTo(t, server, env{"URL": strings.TrimSpace(server["URL"]) + "/s3cret-in-the-path-of-the-url?key=s3cret-1", "USERNAME": "me", "PASSWORD": "s3cret-2", "HEADERS": "X-Key=s3cret-3"})()
+	if want := "denied xxxxx Basic xxxxx xxxxx /push/xxxxx?xxxxx"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
 }

@@ -140,6 +140,7 @@ func (s *Sender) flush(ctx context.Context, p part, b *batch) error {
 			return s.sendHalves(ctx, halves, b)
 		}
 		written, b.refused = a.written, cmp.Or(b.refused, err)
+		s.troubles.recordLoss(err)
 	}
 	b.samples += s.request.samples
 	s.recordSamples(written, s.request.samples-written)

@@ -28,6 +28,7 @@
 //	auth.go     credentials and certificates, with oauth2.go, sigv4.go and secret.go
 //	response.go classifying the store's responses
 //	mark.go     the saved position
+//	trouble.go  what is worth an alert
 //	explain.go  suggested fixes for errors
 //	status.go   metrics, progress and problems
 package remotewrite

@@ -27,6 +27,8 @@ type Options struct {
 	StaleAfter time.Duration
 	// MaxBatch limits the history that is read at once, to a whole number of seconds; 0 means 5 minutes.
 	MaxBatch time.Duration
+	// OwnRate, if not 0, is a follower's part of the backfill rate. It then takes nothing from the other followers.
+	OwnRate float64
 	// FullBatches makes a backfill always read MaxBatch at once. It is for a feed whose cost depends on its series rather
 	// than on their samples, and that would never catch up in short batches.
 	FullBatches bool
@@ -86,8 +88,13 @@ func (s *Sender) AddFollower(o Options) *Sender {
 	follower.pacer.yields = s.behind.Load
 	s.followers = append(s.followers, follower)
 	follower.store = s.followers[0].store
-	for _, f := range s.followers {
-		f.pacer.rate = s.limits.rate / float64(len(s.followers))
+	if o.OwnRate > 0 {
+		follower.pacer.rate = s.limits.rate * o.OwnRate
+		return follower
+	}
+	s.sharing = append(s.sharing, follower)
+	for _, f := range s.sharing {
+		f.pacer.rate = s.limits.rate / float64(len(s.sharing))
 	}
 	return follower
 }

@@ -32,7 +32,7 @@ func TestRefusalLosesNothing(t *testing.T) {
 				n.live(time.Minute)
 				store.SetFault(func(*http.Request) (*http.Response, error) { return remotewritetest.Response(c.status, c.text), nil })
 				n.live(5 * time.Minute)
-				if s.ErrFor(time.Minute) == nil {
+				if s.Trouble() == nil {
 					t.Error("no error is reported")
 				}
 				store.SetFault(nil)
@@ -78,6 +78,48 @@ func TestLimitOfBackfillEndsRetries(t *testing.T) {
 		n.live(10 * time.Minute)
 		if _, backlog := s.Position(); backlog > 300 {
 			t.Errorf("the sender still retries samples that are %d s old", backlog)
+		}
+	})
+}
+
+// Rejections count although other batches succeed, and stop counting although no batch follows.
+func TestTroubleOfRejections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newNode(t, time.Minute), remotewritetest.NewStore()
+		n.sample()
+		s, stop := n.start(store, io.Discard)
+		defer stop()
+		n.live(time.Minute)
+		rejects := func(*http.Request) (*http.Response, error) {
+			return remotewritetest.Response(http.StatusRequestEntityTooLarge, "too large"), nil
+		}
+		store.SetFault(rejects)
+		n.live(slotSeconds * time.Second)
+		store.SetFault(nil)
+		n.live(time.Minute)
+		if s.Trouble() == nil {
+			t.Error("later batches hide a rejection")
+		}
+
+		store.SetFault(rejects)
+		n.live(slotSeconds * time.Second)
+		time.Sleep(lossCountsFor)
+		if err := s.Trouble(); err != nil {
+			t.Errorf("an old rejection still counts: %v", err)
+		}
+	})
+}
+
+func TestTroubleOfUnreadableHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, time.Minute)
+		n.sample()
+		s, stop := n.start(remotewritetest.NewStore(), io.Discard)
+		defer stop()
+		n.setFailure(func(string) error { return io.ErrUnexpectedEOF })
+		n.live(20 * time.Minute)
+		if !s.CannotRead() {
+			t.Errorf("while the sender skips all samples, its trouble is %v", s.Trouble())
 		}
 	})
 }

@@ -59,6 +59,9 @@ type Sender struct {
 	leader    *Sender     // of a follower
 	failing   atomic.Bool // the last attempt failed
 	behind    atomic.Bool // a backfill is in progress
+	troubles  troubles
+	// sharing has those followers that share the rate.
+	sharing []*Sender
 
 	busy         chan struct{} // a lock of the following fields; see exclusively
 	feed         Feed
@@ -286,10 +289,12 @@ func (s *Sender) checkRead(ctx context.Context, err error) error {
 		return err
 	}
 	s.readFailures++
+	err = fmt.Errorf("%w: %w", errRead, err)
 	if s.readFailures > maxReadFailures {
+		s.troubles.recordLoss(err)
 		return nil
 	}
-	return fmt.Errorf("%w: %w", errRead, err)
+	return err
 }
 
 func (s *Sender) save() {

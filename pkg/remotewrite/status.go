@@ -139,6 +139,7 @@ func (s *Sender) recordAttempt(ctx context.Context, err error) {
 		err = nil
 	}
 	s.failing.Store(err != nil)
+	s.troubles.recordAttempt(err)
 	if err != nil {
 		s.metrics.failures.Inc()
 	}
@@ -158,14 +159,6 @@ func (s *Sender) recordAttempt(ctx context.Context, err error) {
 
 // Err returns why nothing can be sent now, or why the store rejected samples of the last batch, or nil.
 func (s *Sender) Err() error { return cmp.Or(s.invalid, s.log.Err()) }
-
-// ErrFor is like Err, but returns nil until attempts have failed for some time.
-func (s *Sender) ErrFor(d time.Duration) error {
-	if s.invalid == nil && time.Since(s.log.Since()) < d {
-		return nil
-	}
-	return s.Err()
-}
 
 // Position returns the last slot that was sent completely, and the seconds of history that follow it. Both are 0 until they are known.
 func (s *Sender) Position() (sent, backlog int64) {

@@ -132,6 +132,9 @@ func withoutURL(err error) error {
 	return err
 }
 
+// minTokenLength is the length from which a segment of the URL's path may be a token.
+const minTokenLength = 20
+
 // request returns a copy of the api's request with the store's URL, headers and credentials.
 func (s *store) request(ctx context.Context, plain *http.Request) (*http.Request, error) {
 	// Copy the body, because the transport may still read it after an early response.
@@ -152,6 +155,11 @@ func (s *store) request(ctx context.Context, plain *http.Request) (*http.Request
 	s.secrets = append(s.secrets[:0], secret, req.URL.RawQuery)
 	if _, credentials, ok := strings.Cut(req.Header.Get("Authorization"), " "); ok {
 		s.secrets = append(s.secrets, credentials)
+	}
+	for segment := range strings.SplitSeq(req.URL.Path, "/") {
+		if len(segment) >= minTokenLength {
+			s.secrets = append(s.secrets, segment)
+		}
 	}
 	for _, value := range s.cfg.Headers.Values {
 		s.secrets = append(s.secrets, value)

@@ -13,7 +13,7 @@ import (
 const (
 	// maxStall is how long an agent may make no progress before the aggregator does its job.
 	maxStall = 3 * time.Minute
-	// maxCatchUpSeconds limits how far the aggregator goes back for an agent that has died with a backlog.
+	// maxCatchUpSeconds limits how much of an agent's backlog the aggregator sends with one batch.
 	maxCatchUpSeconds = 15 * minute
 	// maxPodsPerSet limits the pods whose series are in memory at a time. They have about 80,000 series of states.
 	maxPodsPerSet = 2000
@@ -37,7 +37,7 @@ type nodeWork struct {
 // If that ends, it sends the minutes after the agent's last report.
 type division struct {
 	job delegation.Job
-	// nodes has those whose agents have claimed the job.
+	// nodes has the nodes whose agents have claimed the job.
 	nodes map[string]*nodeProgress
 	// divided is when the last batch was divided.
 	divided time.Time
@@ -46,7 +46,7 @@ type division struct {
 type nodeProgress struct {
 	// through is the minute through which the agent or the aggregator has sent the node's series.
 	through int64
-	// sent is that of the agent's last claim, and stalled the time for which it has not changed.
+	// sent is the position in the agent's last claim, and stalled the time for which that position has not changed.
 	sent    int64
 	stalled time.Duration
 }
@@ -54,7 +54,7 @@ type nodeProgress struct {
 // claims are the agents' reports at the start of a batch.
 type claims struct {
 	reports map[string]senders.Report
-	// key is the export's. A report that precedes respondedSince is that of an agent that has gone.
+	// key is the export's key. An agent whose last report precedes respondedSince has gone.
 	key            string
 	respondedSince time.Time
 }
@@ -68,17 +68,17 @@ func (d *division) divide(nodes []string, at minutes, all claims) map[minutes][]
 	before := d.nodes
 	d.nodes = map[string]*nodeProgress{}
 	owed := map[minutes][]string{}
-	for _, node := range nodes {
+	for _, node := range withBacklogs(nodes, before, at) {
 		report := all.reports[node]
 		claim, isClaimed := report.Claims[d.job]
 		isClaimed = isClaimed && report.Key == all.key
 		progress := before[node]
-		if progress == nil && !isClaimed {
+		if progress == nil && !isClaimed { // If a node dies just before this aggregator starts, it may lack its last minute.
 			owed[at] = append(owed[at], node)
 			continue
 		}
 		if progress == nil {
-			progress = newProgress(claim, at)
+			progress = newProgress(claim, report.Error != "", at)
 		}
 		d.nodes[node] = progress
 		last := at.Last
@@ -88,16 +88,33 @@ func (d *division) divide(nodes []string, at minutes, all claims) map[minutes][]
 				last = min(last, claim.Since-minute)
 			}
 		}
-		rest := minutes{First: max(progress.through+minute, at.First-maxCatchUpSeconds), Last: last}
+		rest := minutes{First: progress.through + minute, Last: min(last, progress.through+maxCatchUpSeconds+at.Last-at.First+minute)}
 		if !rest.Empty() {
 			owed[rest] = append(owed[rest], node)
-			progress.through = last
+			progress.through = rest.Last
 		}
 	}
 	return owed
 }
 
-func newProgress(claim delegation.Claim, at minutes) *nodeProgress {
+// withBacklogs adds the nodes that have gone some time ago, and of which older minutes are still owed.
+func withBacklogs(nodes []string, known map[string]*nodeProgress, at minutes) []string {
+	all := slices.Clone(nodes)
+	for node, progress := range known {
+		if progress.through < at.First-maxCatchUpSeconds {
+			all = append(all, node)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// newProgress assumes that the previous holder of the claim has sent the series of an agent that has failed for longer than maxStall.
+func newProgress(claim delegation.Claim, isFailing bool, at minutes) *nodeProgress {
+	takenOver := at.First - int64(maxStall/time.Second) - 2*minute
+	if isFailing && claim.Sent <= takenOver {
+		return &nodeProgress{through: takenOver, sent: claim.Sent, stalled: maxStall}
+	}
 	return &nodeProgress{through: min(claim.Since, at.First) - minute}
 }
 

@@ -3,12 +3,13 @@ A kubelet forgets a Secret or a ConfigMap that only variables use, and then cann
 while the API server is down. It keeps those that are mounted.
 
 These templates take a dict with the names of the Secrets "database" and "remoteWrite", and the list
-"extraEnv". Each may be missing. Both return nothing if the environment needs no volume.
+"extraEnv". Each may be missing. Both return nothing if the environment needs no volume. The names have a prefix,
+so that they differ from those in extraVolumes.
 */}}
 {{- define "rollcall.environmentMounts" -}}
 {{- range include "rollcall.environmentVolumes" . | fromYamlArray }}
 - name: {{ .name }}
-  mountPath: /var/run/rollcall-{{ .name }}
+  mountPath: /var/run/{{ .name }}
   readOnly: true
 {{- end }}
 {{- end }}
@@ -16,7 +17,7 @@ These templates take a dict with the names of the Secrets "database" and "remote
 {{- define "rollcall.environmentVolumes" -}}
 {{- range $name, $secret := dict "database" .database "remote-write" .remoteWrite }}
 {{- if $secret }}
-- name: {{ $name }}
+- name: rollcall-{{ $name }}
   secret:
     secretName: {{ quote $secret }}
     optional: true
@@ -32,7 +33,7 @@ These templates take a dict with the names of the Secrets "database" and "remote
   {{- end }}
 {{- end }}
 {{- with $sources }}
-- name: extra-env
+- name: rollcall-extra-env
   projected:
     sources:
     {{- toYaml . | nindent 4 }}

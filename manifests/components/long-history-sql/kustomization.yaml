@@ -33,11 +33,11 @@ patches:
           containers:
           - name: aggregator
             volumeMounts:
-            - name: database
+            - name: rollcall-database
               mountPath: /var/run/rollcall-database
               readOnly: true
           volumes:
-          - name: database
+          - name: rollcall-database
             secret:
               secretName: rollcall-database
               optional: true

@@ -57,11 +57,11 @@ patches:
           containers:
           - name: aggregator
             volumeMounts:
-            - name: remote-write
+            - name: rollcall-remote-write
               mountPath: /var/run/rollcall-remote-write
               readOnly: true
           volumes:
-          - name: remote-write
+          - name: rollcall-remote-write
             secret:
               secretName: rollcall-remote-write
               optional: true

@@ -5,8 +5,8 @@
 # There is no egress policy for the store. It would block all other egress, including that
 # to the kubelet and gossip.
 #
-# The store can be Mimir, Thanos or VictoriaMetrics, for example. Each node opens a
-# connection to it for each of its sources.
+# The store can be Mimir, Thanos or VictoriaMetrics, for example. Each node opens up to two
+# connections to it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -26,13 +26,13 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/volumeMounts/-
       value:
-        name: remote-write
+        name: rollcall-remote-write
         mountPath: /var/run/rollcall-remote-write
         readOnly: true
     - op: add
       path: /spec/template/spec/volumes/-
       value:
-        name: remote-write
+        name: rollcall-remote-write
         secret:
           secretName: rollcall-remote-write
           optional: true

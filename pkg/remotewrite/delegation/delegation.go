@@ -2,7 +2,7 @@
 //
 // Each request for a node's newest values carries a [Request], and the response a [Report]. The aggregator that exports
 // adds a key. An agent whose own settings give the same key begins each [Job], and reports a [Claim] for it. The aggregator
-// sends the minutes that no claim covers. Both compute the same values, so an overlap does no harm.
+// sends the minutes that no claim covers. Both compute the same values, so an overlap only repeats samples.
 package delegation
 
 import (

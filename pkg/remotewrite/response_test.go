@@ -55,7 +55,7 @@ func TestStoreAtLimitOfSeriesGetsKnownSeries(t *testing.T) {
 			defer stop()
 			n.live(time.Minute)
 			store.SetFault(func(r *http.Request) (*http.Response, error) {
-				_, err := store.Take(r) //nolint:bodyclose // It is in memory.
+				_, err := store.Take(r)
 				return remotewritetest.Response(http.StatusTooManyRequests, text), err
 			})
 			n.live(5 * time.Minute)

@@ -95,12 +95,25 @@ func (r runningPods) hasEnded(s *labelled.Series) bool {
 	return !last.IsStale() && last.T < r.slot*1000
 }
 
+// usualInterval is the usual time between two scrapes, in seconds.
+const usualInterval = 30
+
+// endOf returns the time of the stale marker of a series that has ended, in Unix seconds. last is its last sample, in
+// Unix milliseconds. While no agent ran, the pod may have been replaced on another node, so it ends at its first missed scrape.
+func (r runningPods) endOf(last int64) int64 {
+	if r.earlier == nil {
+		return r.slot
+	}
+	return min(r.slot, last/1000+usualInterval)
+}
+
 // unsentPoints returns the points of a series that are due in a range, in Unix seconds. These include
 // the stale marker of a pod that has gone; see [runningPods].
 func (f *sourceFeed) unsentPoints(s *labelled.Series, hash uint64, from, to int64) []aggregate.Point {
 	points := f.early.unsent(hash, pointsFrom(s.Points, from*1000))
-	isMarked := f.early.delivered[hash] > s.Points[len(s.Points)-1].T
-	if end := max(f.running.slot, from); !isMarked && end <= to && f.running.hasEnded(s) {
+	last := s.Points[len(s.Points)-1].T
+	isMarked := f.early.delivered[hash] > last
+	if end := max(f.running.endOf(last), from); !isMarked && end <= to && f.running.hasEnded(s) {
 		return append(points[:len(points):len(points)], aggregate.Stale(end*1000))
 	}
 	return points

@@ -40,13 +40,18 @@ func (p *podStates) has(at int64, a *assignment) bool {
 	return p.unchanged.Contains(period.Set{{From: at + 1, To: at + 2}}) || p.changes.Watched(p.node, at+1)
 }
 
-func (p *podStates) prepare(ctx context.Context, at delegation.Minutes, _ *assignment) (err error) {
+func (p *podStates) prepare(ctx context.Context, at delegation.Minutes, _ *assignment) error {
 	filter := &state.Filter{Period: period.Period{From: at.First, To: at.Last + 1}, Kinds: []state.Kind{state.KindPod}}
 	var tail state.Update
 	if len(p.unchanged.Within(filter.Period)) > 0 {
 		tail = state.Update{Log: state.Log{Watched: p.unchanged}, Partial: true}
 	}
-	p.log, err = p.changes.Read(ctx, p.node, filter, tail, func() {})
+	read, err := p.changes.Read(ctx, p.node, filter, tail, func() {})
+	// The last minute that was sent is missing if the aggregator that confirmed it has crashed. Its series still need their ends.
+	if sent := (period.Period{From: at.First, To: at.First + 1}); !read.Watched.Contains(period.Set{sent}) {
+		read = state.Merge(p.log.Select(&state.Filter{Period: sent}), read)
+	}
+	p.log = read
 	return err
 }
 

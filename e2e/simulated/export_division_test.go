@@ -57,8 +57,8 @@ func (c *churn) wantCentral(from, to int64, want ...string) {
 	}
 }
 
-// wantEnded checks that the last sample of each series of a pod is a stale marker, for the metrics with a prefix.
-func (c *churn) wantEnded(pod, prefix string) {
+// wantEnded checks that each series of a pod has ended with a stale marker by some second, for the metrics with a prefix.
+func (c *churn) wantEnded(pod, prefix string, by int64) {
 	c.t.Helper()
 	c.store.mu.Lock()
 	defer c.store.mu.Unlock()
@@ -68,8 +68,13 @@ func (c *churn) wantEnded(pod, prefix string) {
 			continue
 		}
 		found = true
-		if last := slices.Max(slices.Collect(maps.Keys(samples))); !promvalue.IsStaleNaN(samples[last]) {
-			c.t.Errorf("%v has no stale marker after %d s", l, last/1000-c.epoch)
+		times := slices.Sorted(maps.Keys(samples))
+		end := len(times)
+		for end > 0 && promvalue.IsStaleNaN(samples[times[end-1]]) {
+			end--
+		}
+		if end == len(times) || times[end] > (c.epoch+by)*1000 {
+			c.t.Errorf("%v has no stale marker by %d s; its last sample is at %d s", l, by, times[len(times)-1]/1000-c.epoch)
 		}
 	}
 	if !found {
@@ -113,7 +118,7 @@ func TestAgentsSendStatesOfTheirPods(t *testing.T) {
 		c.exporter().restart()
 		c.advance(1500)
 		c.wantCentral(781, 1440)
-		c.wantEnded("late", "")
+		c.wantEnded("late", "", 1260)
 
 		c.powerOff("node-3")
 		c.advance(1550)
@@ -205,11 +210,32 @@ func TestPodEndsWithoutAgent(t *testing.T) {
 		c.nodes["node-1"].kill()
 		c.advance(740)
 		c.undeploy(app)
-		c.advance(770)
+		c.advance(830)
 		c.nodes["node-1"].start()
 		c.advance(1020)
-		c.wantEnded("brief", "http_")
-		c.wantEnded("brief", "up")
-		c.wantEnded("brief", "kube_pod_")
+		c.wantEnded("brief", "http_", 765)
+		c.wantEnded("brief", "up", 765)
+		c.wantEnded("brief", "kube_pod_", 780)
+	}, agentsWrite)
+}
+
+// The crash takes the last minutes of a quiet node's change log with it, although the agent has sent them.
+func TestPodEndsWithoutAggregators(t *testing.T) {
+	t.Parallel()
+	withExport(t, func(c *churn) {
+		c.advance(775)
+		for _, a := range c.all {
+			a.kill()
+		}
+		c.advance(800)
+		c.forget("bank/db-node-1")
+		c.advance(880)
+		for _, a := range c.all {
+			a.start()
+		}
+		c.advance(1260)
+		c.wantEnded("db-node-1", "kube_pod_", 900)
+		c.wantExported(960, 1200, "kube_pod_info")
+		c.store.changed = nil // The new holder repeats a minute, whose states it no longer has.
 	}, agentsWrite)
 }

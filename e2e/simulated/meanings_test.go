@@ -5,14 +5,14 @@ package simulated
 var meanings = map[string]string{
 	// The manual.
 	`sum(rate(container_cpu_usage_seconds_total{namespace="shop", pod=~"web-.*", container!=""}[2m]))`: `sum(container_cpu{namespace="shop", workload="web"})`,
-	`sum by (namespace) (rate(container_cpu_usage_seconds_total{container!=""}[2m]))`:                  `sum by (namespace) (container_cpu)`,
 
 	`sum by (namespace, pod) (container_memory_working_set_bytes{namespace="shop", container!=""}) > 200e6`: `sum by (namespace, pod) (container_memory{namespace="shop"}) > 200e6`,
 	`sum(container_memory_working_set_bytes{image!=""})`:                                                    `sum(container_memory)`,
 
 	`sum by (workload) ( container_memory_working_set_bytes{namespace="shop", container!=""} * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{workload="web"})`: `sum by (workload) (container_memory{namespace="shop", workload="web"})`,
 
-	`count by (cluster) (kube_node_info)`: `count(capacity_cpu)`,
+	`count by (cluster) (node_cpu_usage_seconds_total)`: `count(node_cpu)`,
+	`count by (cluster) (kube_node_info)`:               `count(capacity_cpu)`,
 
 	"fleet/Nodes/A":                              `count(node_cpu)`,
 	"fleet/Pods/A":                               `count(pod_cpu)`,

@@ -44,13 +44,15 @@ var (
 
 func (s *Selectors) parse() (filter, error) {
 	var all filter
-	for text := strings.TrimLeft(s.String(), separators); text != ""; {
-		matchers, rest, err := cutSelector(text)
-		if err != nil {
-			return nil, invalid("drop", `is not a list of selectors such as {__name__=~"go_.+"} at %.40q: %w`, text, err)
+	for _, list := range s.texts {
+		for text := strings.TrimLeft(list, separators); text != ""; {
+			matchers, rest, err := cutSelector(text)
+			if err != nil {
+				return nil, invalid("drop", `is not a list of selectors such as {__name__=~"go_.+"} at %.40q: %w`, text, err)
+			}
+			all = append(all, matchers)
+			text = strings.TrimLeft(rest, separators)
 		}
-		all = append(all, matchers)
-		text = strings.TrimLeft(rest, separators)
 	}
 	return all, nil
 }
@@ -71,7 +73,7 @@ func cutSelector(text string) (matchers model.Matchers, rest string, err error) 
 		matchers = append(matchers, more...)
 	}
 	if matchers.MatchSeries(labels.EmptyLabels()) { // as in PromQL
-		return nil, "", errors.New("a selector needs a metric name, or a matcher that requires a label")
+		return nil, "", errors.New(`a selector needs a metric name, or a matcher that requires a label, such as __name__=~".+"`)
 	}
 	return matchers, rest, nil
 }

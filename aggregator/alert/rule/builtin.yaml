@@ -876,7 +876,7 @@ groups:
       description: >-
         Rollcall cannot write to the sink {{ $labels.sink }}{{ if eq $labels.sink "remote-write" }}{{ range query "rollcall_remote_write_failing_nodes" }}
         from {{ .Value }} node{{ if ne .Value 1.0 }}s{{ end }}, such as {{ .Labels.reason }}{{ end }}{{ end }}.
-      action: Read the error in the aggregator's log, or for remote-write at an agent's /debug/remotewrite. Repair the sink while the nodes still have the samples to backfill.
+      action: Read the error in an aggregator's log or /debug/export, or for remote-write in an agent's log or /debug/remotewrite. Repair the sink while the nodes still have the samples to backfill.
       link: /
 
   - alert: RollcallExportBehind

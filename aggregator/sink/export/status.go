@@ -35,7 +35,8 @@ func (e *Exporter) Supply(add func(labels.Labels, float64)) {
 	delay := e.delay(doc).Truncate(time.Minute)
 	add(labels.FromStrings(model.NameLabel, journal.ExportDelay), max(delay.Seconds(), 0))
 	var failing float64
-	if doc.Error != "" && delay <= maxDelay { // One alert is enough for an outage.
+	isRecent := doc.Error != "" && delay <= maxDelay // One alert is enough for an outage.
+	if isRecent || e.invalid != nil {
 		failing = 1
 	}
 	add(labels.FromStrings(model.NameLabel, journal.SinkFailing, journal.SinkLabel, "export"), failing)

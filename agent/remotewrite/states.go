@@ -49,7 +49,7 @@ func (p *podStates) prepare(ctx context.Context, at delegation.Minutes, _ *assig
 	read, err := p.changes.Read(ctx, p.node, filter, tail, func() {})
 	// The last minute that was sent is missing if the aggregator that confirmed it has crashed. Its series still need their ends.
 	if sent := (period.Period{From: at.First, To: at.First + 1}); !read.Watched.Contains(period.Set{sent}) {
-		read = state.Merge(p.log.Select(&state.Filter{Period: sent}), read)
+		read = state.Merge(p.log.Select(&state.Filter{Period: sent, Kinds: filter.Kinds}), read)
 	}
 	p.log = read
 	return err

@@ -23,7 +23,7 @@ func (l *fixedLog) Read(_ context.Context, _ string, f *state.Filter, _ state.Up
 func TestSentPodEndsAfterItsMinuteIsLost(t *testing.T) {
 	changes := &fixedLog{state.Log{Watched: period.Set{{From: 0, To: 130}}, Histories: []state.History{{
 		Ref:      state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "cart", UID: "1"},
-		Versions: []state.Version{{Object: &state.Object{Pod: &state.Pod{}}}},
+		Versions: []state.Version{{Object: &state.Object{Pod: &state.Pod{Spec: &state.PodSpec{}}}}},
 	}}}}
 	source := podStates{node: "node-1", changes: changes}
 	if err := source.prepare(t.Context(), delegation.Minutes{First: 60, Last: 120}, nil); err != nil {

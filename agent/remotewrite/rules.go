@@ -65,7 +65,7 @@ func (c *containerRules) each(ctx context.Context, metric string, at delegation.
 	return err
 }
 
-// commonLabels returns the labels that all of the node's series of a rule have. The rules about memory keep those of cAdvisor.
+// commonLabels returns the labels that all of the node's series of a rule have. The rules about memory keep cAdvisor's labels.
 func (c *containerRules) commonLabels(rule string) []exposition.Label {
 	common := []exposition.Label{{Name: nameLabel, Value: rule}}
 	if rule == delegation.CPUIrate || rule == delegation.CPURate {

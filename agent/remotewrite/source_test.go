@@ -103,7 +103,7 @@ func runSender(t *testing.T, s *Sender) (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-// expected returns the summary's samples, and those of some sources.
+// expected returns the samples of the summary and of some sources.
 func (n *collectingNode) expected(sources ...labelled.Source) remotewritetest.Points {
 	want := maps.Clone(n.want)
 	for _, s := range n.series.Series {

@@ -29,7 +29,7 @@ func agentsWrite(c *churn) {
 	}
 }
 
-// wantDelegated is like [churn.wantExported] for those of delegatedMetrics that the fleet has.
+// wantDelegated is like [churn.wantExported] for the delegated metrics that the fleet has.
 func (c *churn) wantDelegated(from, to int64) {
 	c.t.Helper()
 	isUnmeasured := func(metric string) bool {

@@ -15,7 +15,8 @@ func TestSwitchOfStores(t *testing.T) {
 			t.Errorf("after a store that never responded, the mark is %+v, want %+v", mark, want)
 		}
 	}
-	if mark = earlier.Switch(mark, "right"); mark != (Mark{Store: "right", Sent: 100}) {
+	mark = earlier.Switch(mark, "right")
+	if mark != (Mark{Store: "right", Sent: 100}) {
 		t.Errorf("back at the first store, the mark is %+v", mark)
 	}
 }

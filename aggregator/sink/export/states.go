@@ -27,14 +27,14 @@ const (
 // A statesQuery reads some families of one kind from the change logs. It bypasses PromQL, whose limits are for clients.
 type statesQuery struct {
 	kubemetrics.Selection
-	// nodes chooses the logs of pods, where "" is that of the unscheduled pods. Nil means all logs.
+	// nodes chooses the logs of pods, where "" is the log of the unscheduled pods. Nil means all logs.
 	nodes []string
 }
 
 func statesOf(kind state.Kind) string { return "the states of the kind " + string(kind) }
 
-// addStates adds the series of kube-state-metrics, and the series of the rules that follow from one object. Of the pods on
-// nodes, it adds only those of some sets.
+// addStates adds the series of kube-state-metrics, and the series of the rules that follow from one object. It adds scheduled
+// pods only for some sets of nodes.
 func (p *planner) addStates(sets []nodeSet) {
 	names := map[state.Kind][]string{}
 	for _, f := range kubemetrics.Families() {

@@ -45,7 +45,7 @@ func TestDayOfFleetDashboard(t *testing.T) {
 		}
 	}
 
-	r := startFleet(t, 97, virtualConfig(97, nodes, 1))
+	r := startFleet(t, 65, virtualConfig(65, nodes, 1))
 	before := r.receivedBytes()
 	responses, err := day.Load(t.Context(), queries, time.Now(), func(_ context.Context, route string, params url.Values) ([]byte, error) {
 		return fetch(fmt.Sprintf("%s/api/v1/%s?%s", r.url(), route, params.Encode()))

@@ -252,7 +252,9 @@ func (s *Sender) step(ctx context.Context) (sent int64, err error) {
 		}
 		return seconds, err
 	}
-	s.skipped = ""
+	if !s.retried { // Otherwise newest is outdated, and the sender may still be behind.
+		s.skipped = ""
+	}
 	return 0, nil
 }
 

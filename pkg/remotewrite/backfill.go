@@ -114,9 +114,10 @@ func (s *Sender) skipUntil(ctx context.Context, to int64, reason string) error {
 
 // skip moves the mark forward to a time, and reports the history after from as skipped.
 func (s *Sender) skip(from, to int64, reason string) {
-	if to < s.mark.To { // the store has some groups up to there, and would reject them
+	if to+s.slotSeconds() <= s.mark.To { // the store has some groups up to there, and would reject them
 		s.mark.Sent = to
 	} else {
+		to = max(to, s.mark.To) // Less than a slot of the batch would remain.
 		s.mark = Mark{Store: s.id, Sent: to}
 	}
 	s.recordSkipped(from, to, reason)

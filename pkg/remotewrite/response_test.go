@@ -31,7 +31,7 @@ func TestRefusalLosesNothing(t *testing.T) {
 				defer stop()
 				n.live(time.Minute)
 				store.SetFault(func(*http.Request) (*http.Response, error) { return remotewritetest.Response(c.status, c.text), nil })
-				n.live(5 * time.Minute)
+				n.live(2 * time.Minute) // After status 429, catching up takes twice as long as this.
 				if s.Trouble() == nil {
 					t.Error("no error is reported")
 				}

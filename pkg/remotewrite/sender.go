@@ -277,8 +277,8 @@ func (s *Sender) batchEnd(newest int64) int64 {
 		s.singleSlots = max(s.singleSlots-1, 0)
 		return min(newest, one)
 	}
-	from := s.mark.Sent + 1
-	return min(newest, s.mark.Sent+s.pacer.batch(s.slotSeconds()), from-from%s.maxBatchSeconds+s.maxBatchSeconds-1)
+	next := s.mark.Sent + s.slotSeconds() // A shorter batch could be empty.
+	return min(newest, s.mark.Sent+s.pacer.batch(s.slotSeconds()), next-next%s.maxBatchSeconds+s.maxBatchSeconds-1)
 }
 
 // checkRead wraps an error from reading the history. After maxReadFailures errors it returns nil, so

@@ -10,7 +10,7 @@ import (
 
 const agentRole = "ClusterRole /rollcall-agent"
 
-// sortVolumes sorts the volumes and the mounts of a workload, whose order follows that of the components.
+// sortVolumes sorts the volumes and the mounts of a workload, whose order depends on the order of the components.
 func sortVolumes(workload map[string]any) {
 	byName := func(a, b any) int { return strings.Compare(fmt.Sprint(field(a, "name")), fmt.Sprint(field(b, "name"))) }
 	pod := field(workload, "spec", "template", "spec")

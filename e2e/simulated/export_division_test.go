@@ -219,7 +219,7 @@ func TestPodEndsWithoutAgent(t *testing.T) {
 	}, agentsWrite)
 }
 
-// The crash takes the last minutes of a quiet node's change log with it, although the agent has sent them.
+// A pod that is deleted while all aggregators are down ends in the store once they are back.
 func TestPodEndsWithoutAggregators(t *testing.T) {
 	t.Parallel()
 	withExport(t, func(c *churn) {

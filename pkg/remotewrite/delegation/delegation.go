@@ -37,7 +37,7 @@ const (
 	WorkingSet = "node_namespace_pod_container:container_memory_working_set_bytes"
 )
 
-// Metrics returns the sorted names of the job's metrics, with or without those of recording rules.
+// Metrics returns the sorted names of the job's metrics, with or without the recording rules.
 func (j Job) Metrics(withRules bool) []string {
 	var names []string
 	switch j {
